@@ -42,7 +42,8 @@ const EARLIER_FILE: TextFile = TextFile {
 /// Create TLS certificates and a password for a cluster
 #[derive(clap::Args)]
 pub(crate) struct CertificatesArguments {
-    /// Output directory; gets a subdirectory for each server, the authority and the operator
+    /// Output directory; gets a subdirectory for each server, the authority and the operator. An
+    /// authority in it is used again
     #[arg(value_name = "DIR")]
     directory: PathBuf,
     /// Servers, each with the host names and IP addresses that clients use to reach it
@@ -51,7 +52,8 @@ pub(crate) struct CertificatesArguments {
     /// Cluster name
     #[arg(long, value_name = "NAME", value_parser = certifiable_name)]
     cluster: String,
-    /// Validity period of the certificates, in days
+    /// Validity period of the certificates in days, 1 to 3650; they expire no later than the
+    /// authority
     #[arg(long, value_name = "N", value_parser = number::<u32>(1..=AUTHORITY_DAYS.into(), 365))]
     #[arg(default_value = "365")]
     days: u32,

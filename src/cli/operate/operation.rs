@@ -32,7 +32,7 @@ pub(crate) struct OperationArguments {
     #[arg(long, global = true, value_name = "ADDRESS", value_parser = client_address)]
     #[arg(default_value = "127.0.0.1:6379")]
     pub(crate) at: String,
-    /// Stop waiting after this time; run the same command again to resume
+    /// Stop waiting after this time, with exit code 2; run the same command again to resume
     #[arg(long, global = true, value_name = "TIME", value_parser = time_limit)]
     time_limit: Option<Duration>,
 }

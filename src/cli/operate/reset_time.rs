@@ -17,7 +17,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Set the time of the store back, after wrong clocks were corrected
 #[derive(clap::Args)]
 pub(crate) struct ResetTimeArguments {
-    /// Client address (--client-listen) of any server in the cluster; a bare port means localhost
+    /// Client address (--client-listen) of any server in the cluster; a bare port means localhost.
+    /// Required without --at
     #[arg(value_name = "ADDRESS", value_parser = client_address, required_unless_present = "at")]
     address: Option<String>,
     /// The same address as an option, instead of ADDRESS

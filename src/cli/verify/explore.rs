@@ -26,17 +26,22 @@ pub(crate) type FetchStatus = fn(&str) -> Result<String, String>;
 
 /// Step through the protocol in a browser, view a saved run, or watch live servers
 #[derive(clap::Args)]
+#[command(mut_arg("invariant", |option| option.help(
+    "Check the properties in this file, written in a subset of TLA+, or those that this .cfg file \
+     of TLC names, instead of those that the scenario carries; not for live servers"
+)))]
 pub(crate) struct ExploreArguments {
-    /// Model or story from `quorate list`, scenario file, or the HTTP address (--http-listen) of each live
-    /// server as http://HOST:PORT or https://HOST:PORT [default: a new run with three servers]
+    /// Model or story from `quorate list`, scenario file, or the HTTP address (--http-listen) of
+    /// each live server as http://HOST:PORT or https://HOST:PORT; figure-8 opens the model, not the
+    /// story [default: a new run with three servers]
     #[arg(value_name = "MODEL|FILE|ADDRESS")]
     run: Vec<String>,
     #[command(flatten)]
     invariants: Invariants,
-    /// Local port; 0 picks a free one [default: 7300, or a free port]
+    /// Local port, 0 to 65535; 0 picks a free one [default: 7300, or a free port if that is taken]
     #[arg(long, value_name = "PORT", value_parser = values::port(0))]
     port: Option<u16>,
-    /// Save the page as a standalone HTML file and exit
+    /// Save the page as a standalone HTML file and exit; not for live servers
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
 }

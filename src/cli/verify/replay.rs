@@ -18,8 +18,13 @@ use std::path::PathBuf;
 
 /// Run a scenario, a saved counterexample or a built-in story step by step
 #[derive(clap::Args)]
+#[command(mut_arg("invariant", |option| option.help(
+    "Check the properties in this file, written in a subset of TLA+, or those that this .cfg file \
+     of TLC names, instead of those that the scenario carries"
+)))]
 pub(crate) struct ReplayArguments {
-    /// Scenario file, or story from `quorate list`, such as figure-8
+    /// Scenario file, or story from `quorate list`, such as figure-8; a file of that name has
+    /// precedence
     #[arg(value_name = "FILE|STORY")]
     file: PathBuf,
     #[command(flatten)]

@@ -36,11 +36,11 @@ pub(crate) struct ClusterArguments {
     /// Number of servers, 1 to 7 [default: 3, or as many as --data holds]
     #[arg(long, value_name = "N", value_parser = number::<usize>(1..=7, 3))]
     servers: Option<usize>,
-    /// Keep the logs in this directory for the next start
+    /// Keep the logs in this directory for the next start; otherwise they are deleted at the end
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Client port of n1; the other client ports follow, then the peer and HTTP ports [default: free
-    /// ports]
+    /// Client port of n1, 1 to 65535; the other client ports follow, then the peer and HTTP ports,
+    /// three for each server in all [default: free ports]
     #[arg(long, value_name = "PORT", value_parser = crate::cli::shell::values::port(1))]
     port: Option<u16>,
 }

@@ -27,7 +27,7 @@ pub(crate) struct RestoreArguments {
     /// has survived; use the same for every server of the new cluster
     #[arg(value_name = "FILE|DIR", required = true)]
     sources: Vec<PathBuf>,
-    /// Server id
+    /// Server id, 1 to 4294967295
     #[arg(long, value_name = "N", value_parser = server)]
     id: ServerId,
     /// Data directory of the server; must not contain a log or its snapshots
@@ -36,10 +36,12 @@ pub(crate) struct RestoreArguments {
     /// Name of the new cluster; must be the same on all of its servers
     #[arg(long, value_name = "NAME", value_parser = cluster_name)]
     cluster: String,
-    /// Number of servers of the old cluster; only for logs of format 1, which do not record it
+    /// Number of servers of the old cluster, 1 to 7; required for logs of format 1, which do not
+    /// record it, and refused otherwise
     #[arg(long, value_name = "N", value_parser = number::<usize>(1..=7, 3))]
     servers: Option<usize>,
-    /// Use a damaged log up to the damage, and skip one with a damaged snapshot
+    /// Use a damaged log up to the damage, and skip one with a damaged snapshot; the line DAMAGED
+    /// then does not change the exit code
     #[arg(long)]
     accept_damage: bool,
 }

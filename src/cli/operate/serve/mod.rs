@@ -52,7 +52,8 @@ pub(crate) struct ServeArguments {
     /// File with settings in TOML, like id = 1; options have precedence
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Bootstrap a cluster with all --peer servers, at the first start: create the log
+    /// Bootstrap a cluster with all --peer servers, at the first start: create the log. Refused
+    /// once that cluster has started
     #[arg(long, conflicts_with = "init_if_empty")]
     init: bool,
     /// Stop also at the end of standard input

@@ -62,7 +62,7 @@ pub(crate) struct CheckArguments {
     /// Output format
     #[arg(long, value_parser = values::format(), default_value = "human")]
     pub(crate) format: Format,
-    /// Threads per process [default: one per CPU]
+    /// Threads per process, 1 to 1024 [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads)]
     threads: Option<usize>,
     /// Depth-first, breadth-first, breadth-first on disk, only the states that no other state

@@ -64,7 +64,7 @@ pub(crate) struct CiArguments {
     /// Save the first counterexample as an HTML page
     #[arg(long, value_name = "FILE", default_value = "counterexample.html")]
     html: PathBuf,
-    /// Number of threads [default: one per CPU]
+    /// Number of threads, 1 to 1024 [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads, default_value_t = values::processors(), hide_default_value = true)]
     threads: usize,
 }

@@ -51,7 +51,7 @@ pub(crate) struct HistoryArguments {
     /// Value before the first write, in EDN [default: no value]
     #[arg(long, value_name = "VALUE", value_parser = initial, allow_negative_numbers = true)]
     initial: Option<Value>,
-    /// Give up on a key after placing this many operations in an order
+    /// Give up on a key after placing this many operations in an order, at least 1
     #[arg(long, value_name = "N", value_parser = values::number::<u64>(1..=u64::MAX, BUDGET), default_value_t = BUDGET)]
     budget: u64,
     /// Output format

@@ -23,13 +23,14 @@ pub(crate) struct InductiveArguments {
     /// Number of random states, or `all` for every state within these bounds
     #[arg(long, value_name = "N|all", value_parser = states, default_value = "10_000")]
     states: States,
-    /// Omit one lemma from the invariant, and generate states that violate it
+    /// Omit one lemma from the invariant, and generate states that violate it; an unknown name
+    /// lists the lemmas
     #[arg(long, value_name = "LEMMA", value_parser = one_of(lemma_names().into_iter().map(|name| (name, name))), hide_possible_values = true)]
     without: Option<&'static str>,
     /// Use only the state with this index, counted from 0
     #[arg(long, value_name = "N", value_parser = number::<u64>(0..=u64::MAX, 0))]
     pub(crate) only: Option<u64>,
-    /// Number of threads [default: one per CPU]
+    /// Number of threads, 1 to 1024 [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads, default_value_t = values::processors(), hide_default_value = true)]
     pub(crate) threads: usize,
     /// Output format

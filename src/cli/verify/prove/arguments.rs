@@ -8,7 +8,7 @@ use std::time::Duration;
 /// Prove the protocol for any number of servers with z3 or cvc5
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct ProveArguments {
-    /// Protocol description to prove [default: the built-in one]
+    /// Protocol description to prove; not with --mutation [default: the built-in one]
     #[arg(value_name = "FILE", conflicts_with = "mutation")]
     pub(crate) file: Option<PathBuf>,
     /// Solver; `both` falls back to cvc5 if z3 gives no answer
@@ -29,7 +29,7 @@ pub(crate) struct ProveArguments {
     /// Solver time limit per query
     #[arg(long, value_name = "TIME", value_parser = values::time_limit, default_value = "10m")]
     time_limit: Duration,
-    /// Number of queries to run in parallel [default: one per CPU]
+    /// Number of queries to run in parallel, 1 to 1024 [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads, default_value_t = values::processors(), hide_default_value = true)]
     pub(crate) threads: usize,
 }

@@ -47,7 +47,7 @@ pub(crate) struct SimulateArguments {
     /// Run only the episode with this index, counted from 0
     #[arg(long, value_name = "N", value_parser = number::<u64>(0..=u64::MAX, 0))]
     pub(crate) only: Option<u64>,
-    /// Number of threads [default: one per CPU]
+    /// Number of threads, 1 to 1024 [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads, default_value_t = values::processors(), hide_default_value = true)]
     pub(crate) threads: usize,
     /// Output format

@@ -18,7 +18,7 @@ pub(crate) struct SimulateServersArguments {
     /// Run seeds until this much simulated time has passed in total, instead of --seeds
     #[arg(long, value_name = "TIME", value_parser = values::time_limit, conflicts_with = "seeds")]
     pub(crate) total: Option<Duration>,
-    /// Save progress in this file, and resume where the last run stopped
+    /// Save progress in this file, and resume where the last run stopped; not with --seed
     #[arg(long, value_name = "FILE", conflicts_with = "seed")]
     pub(crate) progress: Option<PathBuf>,
     /// Stop after this time
@@ -30,13 +30,13 @@ pub(crate) struct SimulateServersArguments {
     /// Number of clients, 0 to 1000 [default: depends on the seed]
     #[arg(long, value_name = "N", value_parser = number::<usize>(0..=1000, 6))]
     clients: Option<usize>,
-    /// Total requests per second from all clients [default: depends on the seed]
+    /// Total requests per second from all clients, 1 to 100000 [default: depends on the seed]
     #[arg(long, value_name = "N", value_parser = number::<u32>(1..=100_000, 500))]
     rate: Option<u32>,
     /// Length of the fault phase; a run simulates more time [default: depends on the seed]
     #[arg(long, value_name = "TIME", value_parser = values::duration)]
     duration: Option<Duration>,
-    /// Faults to inject: all, none, or a list of their numbers such as 3,8-12
+    /// Faults to inject: all, none, or a list of the numbers that --log shows, such as 3,8-12
     #[arg(long, value_name = "LIST", value_parser = numbers::parse, default_value = "all")]
     faults: Numbers,
     /// Membership changes and leadership transfers: all, none, or a list of their numbers such as
@@ -55,7 +55,7 @@ pub(crate) struct SimulateServersArguments {
     /// Log events with their simulated time
     #[arg(long)]
     pub(crate) log: bool,
-    /// Number of threads [default: one per CPU]
+    /// Number of threads, 1 to 1024 [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads, default_value_t = values::processors(), hide_default_value = true)]
     pub(crate) threads: usize,
     /// Output format
