@@ -7,9 +7,27 @@ use quorate_models::BOUNDS;
 
 const PAGE: Page = Page(include_str!("../../src/guide/reference_command_line.md"));
 
-/// Returns the documented arguments and options of a subcommand.
-fn options(subcommand: &str) -> Vec<Row> {
-    let section = PAGE.section(&format!("`quorate {subcommand}`"));
+/// The subcommands whose sections have a table of options. The others rely on their help.
+const WITH_TABLE: [&str; 4] = ["check", "simulate", "ci", "health"];
+
+/// The options of `serve` that are not settings, and that only the help lists.
+const NOT_SETTINGS: [&str; 3] = ["--config FILE", "--init", "--stop-on-eof"];
+
+fn section(subcommand: &str) -> Page {
+    PAGE.section(&format!("`quorate {subcommand}`"))
+}
+
+/// Returns the arguments and options of a subcommand that have a row in the reference.
+pub(crate) fn options(subcommand: &str) -> Vec<Row> {
+    match subcommand {
+        "serve" => settings::PAGE.rows("option"),
+        "show" => options("check").into_iter().filter(is_bound).collect(),
+        _ if WITH_TABLE.contains(&subcommand) => own_and_shared_options(section(subcommand)),
+        _ => Vec::new(),
+    }
+}
+
+fn own_and_shared_options(section: Page) -> Vec<Row> {
     let mut rows = section.rows("option");
     let shared = PAGE.section("Shared options").rows("option");
     let paragraphs = section.0.split("\n\n");
@@ -17,17 +35,12 @@ fn options(subcommand: &str) -> Vec<Row> {
         let row = shared.iter().find(|row| first_word(&code(&row[0])[0]) == name);
         rows.push(row.expect("a shared option").clone());
     }
-    if subcommand == "show" {
-        let is_bound = |row: &Row| {
-            let name = code(&row[0]).remove(0);
-            BOUNDS.iter().any(|bound| first_word(&name).strip_prefix("--") == Some(bound.flag))
-        };
-        rows.extend(options("check").into_iter().filter(is_bound));
-    }
-    if subcommand == "serve" {
-        rows.extend(settings::PAGE.rows("option"));
-    }
     rows
+}
+
+fn is_bound(row: &Row) -> bool {
+    let name = code(&row[0]).remove(0);
+    BOUNDS.iter().any(|bound| first_word(&name).strip_prefix("--") == Some(bound.flag))
 }
 
 #[test]
@@ -40,18 +53,39 @@ fn all_subcommands_have_a_section_and_the_group_of_the_help() {
 }
 
 #[test]
+fn no_table_of_options_escapes_the_comparison() {
+    let mut subcommands = Help::of("").subcommands();
+    subcommands.retain(|subcommand| section(subcommand).0.contains("\n| option |"));
+    assert_eq!(subcommands, WITH_TABLE);
+}
+
+#[test]
 fn options_have_their_names_defaults_and_values() {
-    for subcommand in Help::of("").subcommands() {
-        let (rows, parameters) = (options(&subcommand), Help::of(&subcommand).parameters());
-        if rows.is_empty() && parameters.is_empty() {
-            continue;
+    for subcommand in WITH_TABLE.into_iter().chain(["serve"]) {
+        let rows = options(subcommand);
+        let mut parameters = Help::of(subcommand).parameters();
+        if subcommand == "serve" {
+            parameters.retain(|parameter| !NOT_SETTINGS.contains(&parameter.name.as_str()));
         }
+
         let names = || rows.iter().map(|row| code(&row[0]).remove(0));
-        assert_same(&subcommand, names(), parameters.iter().map(|parameter| &parameter.name));
+        assert_same(subcommand, names(), parameters.iter().map(|parameter| &parameter.name));
         for (name, row) in names().zip(&rows) {
             let parameter = parameters.iter().find(|parameter| parameter.name == name);
             compare(&format!("{subcommand} {name}"), row, parameter.expect("compared above"));
         }
+    }
+}
+
+#[test]
+fn show_takes_the_bounds_of_check() {
+    let parameters = Help::of("show").parameters();
+    let bounds = options("show");
+    assert_eq!(bounds.len(), BOUNDS.len());
+    for row in bounds {
+        let name = code(&row[0]).remove(0);
+        let parameter = parameters.iter().find(|parameter| parameter.name == name);
+        compare(&format!("show {name}"), &row, parameter.expect(&name));
     }
 }
 

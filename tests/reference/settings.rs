@@ -13,24 +13,48 @@ fn assignments(text: &str) -> impl Iterator<Item = (&str, &str)> {
     assignments.map(|(key, value)| (key.trim_start_matches("# "), value.trim_matches('"')))
 }
 
+/// Returns the example file, and a line for each setting of the tables that it lacks.
+fn file_with_every_key() -> String {
+    let example = PAGE.blocks("toml")[0];
+    let mut file = example.to_owned();
+    for row in PAGE.rows("option") {
+        let option = code(&row[0]).remove(0);
+        let key = first_word(&option[2..]);
+        if assignments(example).any(|(present, _)| present == key) {
+            continue;
+        }
+
+        let is_flag = !option.contains(' ');
+        let value = match key.as_str() {
+            _ if is_flag => "false".to_owned(),
+            // The table has no literal default for these two.
+            "record" => "\"recordings\"".to_owned(),
+            "segment-bytes" => "\"64M\"".to_owned(),
+            _ => format!("{:?}", code(&row[2]).first().expect(&key)),
+        };
+        file += &format!("{key} = {value}\n");
+    }
+    file
+}
+
 #[test]
-fn the_tables_and_the_file_have_every_key() {
+fn the_tables_have_every_key() {
     let directory = HARNESS.directory("keys");
     fs::write(directory.join("unknown.toml"), "unknown = 1").expect("a file");
     let error = quorate(&directory, "serve --config unknown.toml").stderr;
     let error = String::from_utf8(error).expect("UTF-8");
     let (_, keys) = error.trim().split_once("one of ").expect("the error lists all keys");
 
-    let file = assignments(PAGE.blocks("toml")[0]);
-    assert_same("keys of the file", file.map(|(key, _)| key), keys.split(", "));
+    let file = file_with_every_key();
+    assert_same("keys of the file", assignments(&file).map(|(key, _)| key), keys.split(", "));
     let options = PAGE.names("option").into_iter().map(|name| first_word(&name[2..]));
     assert_same("settings", options, keys.split(", "));
 }
 
 #[test]
-fn a_server_accepts_the_file() {
+fn a_server_accepts_the_file_with_every_key() {
     let directory = HARNESS.directory("configuration");
-    fs::write(directory.join("n1.toml"), PAGE.blocks("toml")[0]).expect("a file");
+    fs::write(directory.join("n1.toml"), file_with_every_key()).expect("a file");
     output(&directory, "certificates certs --cluster orders 1=localhost", 0);
     // The server checks all settings and opens its ports. It has no log, so it stops before it
     // would connect to the peers of the example.
@@ -66,4 +90,21 @@ fn variables_are_those_that_the_source_reads() {
     let literals = source.split("\"glibc.").skip(1).filter_map(|rest| rest.split('"').next());
     let documented = PAGE.rows("subcommand").into_iter().flat_map(|row| code(&row[1]));
     assert_same("tunables", documented, literals.map(|rest| format!("glibc.{rest}")));
+}
+
+#[test]
+fn the_commands_that_execute_themselves_again_are_listed() {
+    let mut commands = Help::of("").subcommands();
+    commands.retain(|command| {
+        let module = command.replace('-', "_");
+        let mut paths = ["verify", "operate"].into_iter().flat_map(|folder| {
+            let stem = format!("{}/src/cli/{folder}/{module}", env!("CARGO_MANIFEST_DIR"));
+            [format!("{stem}.rs"), format!("{stem}/mod.rs")]
+        });
+        paths.any(|path| fs::read_to_string(path).is_ok_and(|text| text.contains("::allocator::")))
+    });
+
+    let rows = PAGE.rows("variable");
+    let row = rows.iter().find(|row| row[0] == "`GLIBC_TUNABLES`").expect("a row");
+    assert_same("readers of GLIBC_TUNABLES", code(&row[1]), commands);
 }
