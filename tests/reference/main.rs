@@ -15,6 +15,7 @@ mod help;
 mod http;
 mod memory;
 mod page;
+mod ranges;
 mod reports;
 mod scenarios;
 mod settings;
