@@ -40,6 +40,26 @@ fn appended_configurations_pass_the_guards() {
 }
 
 #[test]
+fn a_repeated_configuration_is_no_change() {
+    let repeated = "ELECTED; a leader 1 a 0 2 1=abc; a sync";
+    let committed = format!("{repeated}; b follower 1 a 0 0 1x 1y 1=abc; b sync; a leader 1 a 3");
+    let second = "COMMITTED; b candidate 2 b 0; b sync; c follower 2 b 0; c sync";
+    for (script, expected) in [
+        (repeated.to_owned(), "holds"),
+        (format!("{repeated}; a leader 1 a 0 3 1=abc"), "holds"),
+        (format!("{committed}; a leader 1 a 3 3 1=abcd"), "holds"),
+        (format!("{second}; b leader 2 b 0 2 2=abc; b sync"), "holds"),
+        // The repetition neither hides a real change nor counts as the first commit.
+        (format!("{repeated}; a leader 1 a 0 3 1=abcd"), "configuration_is_chosen"),
+        ("ELECTED; a leader 1 a 0 2 1=abcd 1=abcd".into(), "configuration_is_chosen"),
+        ("ELECTED; a leader 1 a 0 2 1=abc//d".into(), "configuration_is_chosen"),
+        (format!("{second}; b leader 2 b 0 2 2=abc 2=ab"), "configuration_is_chosen"),
+    ] {
+        assert_verdict_with(APPEND, &script, expected);
+    }
+}
+
+#[test]
 fn a_commit_by_a_later_configuration_holds_outside_the_proof() {
     let script = "a leader 1 a 2 2 1=ab; a sync; b follower 1 a 2 2 1=ab; b sync; \
                   a leader 1 a 3 3 1z 1=a; a sync";
