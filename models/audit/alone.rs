@@ -15,7 +15,7 @@ use crate::replica::Replica;
 use crate::restore;
 use crate::stop::Stop;
 use quorate_cluster::Envelope;
-use quorate_core::{Index, Message, Term};
+use quorate_core::{Index, Message, Role, Term};
 use quorate_specification::{ASSERTIONS, Violation};
 
 /// A server that is replayed alone.
@@ -101,7 +101,8 @@ impl<'a> Alone<'a> {
         while self.replica.server.state.durable.term <= term {
             let next = self.recording.peek()?;
             let is_gap = matches!(next, Some(Event::Begin(it)) if self.replica.has_gap_before(it));
-            if is_gap {
+            let is_asked = matches!(next, Some(Event::Input(input, _)) if asks_for(input, message));
+            if is_gap || (is_asked && self.is_candidate_of(term)) {
                 return Ok(true);
             }
             let sent = match self.advance() {
@@ -121,6 +122,20 @@ impl<'a> Alone<'a> {
         }
         Ok(false)
     }
+
+    fn is_candidate_of(&self, term: Term) -> bool {
+        let state = &self.replica.server.state;
+        state.current_term == term && matches!(state.role, Role::Candidate(_))
+    }
+}
+
+/// Returns whether the runtime of a candidate may answer an input with a copy of this message: it is
+/// a vote request, and the input is its receiver's request for a pre-vote.
+fn asks_for(input: &RecordedInput, message: &quorate_core::Envelope<()>) -> bool {
+    let RecordedInput::Receive(asked) = input else { return false };
+    asked.from == message.to
+        && matches!(asked.message, Message::RequestPreVote { .. })
+        && matches!(message.message, Message::RequestVote { .. })
 }
 
 /// Returns the term in which a server sends a message.

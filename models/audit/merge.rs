@@ -12,6 +12,8 @@
 mod beginning_tests;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod vote_request_tests;
 
 use crate::alone::{Alone, term_of};
 use crate::applied::AppliedEntries;

@@ -197,6 +197,10 @@ impl Run {
                 let _ = replica::step(server, parameters, input.clone());
             }
         };
+        // The runtime decides before the step too, which may end the candidacy.
+        if let Some(request) = self.repeated_request(id, &action) {
+            self.put_in_flight(&request);
+        }
         match self.replica_mut(id).step(input) {
             Ok(result) => self.finish(id, action, &result, repeat),
             Err(why) => {
@@ -421,18 +425,18 @@ impl Run {
         }
     }
 
-    /// Returns the vote request that the runtime repeats in this step of a server, if any.
-    fn repeated_request(
-        &mut self,
-        id: ServerId,
-        action: &Action,
-        sent: &[Envelope],
-    ) -> Option<Envelope> {
-        let state = &self.replicas[id.get() as usize - 1].server.state;
-        let requests = self.vote_requests.entry(id).or_default();
-        requests.note_sent(state, sent);
+    /// Returns the vote request that the runtime repeats before this step of a server, if any.
+    fn repeated_request(&self, id: ServerId, action: &Action) -> Option<Envelope> {
         let Action::Deliver(asked) = action else { return None };
-        requests.answer_to(asked, state)
+        self.vote_requests.get(&id)?.answer_to(asked, self.state(id))
+    }
+
+    fn put_in_flight(&mut self, envelope: &Envelope) {
+        if let Message::AppendEntries { round, .. } = envelope.message {
+            self.rounds.insert((envelope.from, envelope.to, envelope.term), round);
+        }
+        let sent = self.sent.entry(without_commands(envelope));
+        sent.or_insert_with(|| Sent { envelope: envelope.clone(), copies: 0 }).copies += 1;
     }
 
     /// Sends the messages of a step, and checks the action. `repeat` performs it on a copy of the
@@ -444,18 +448,14 @@ impl Run {
         result: &ActionResult,
         repeat: impl Fn(&mut Server),
     ) -> Result<(), Violation> {
-        let from_core = result.step.as_ref().map_or(&[][..], |step| &step.effects.send);
-        let from_runtime = self.repeated_request(id, &action, from_core);
-        for envelope in from_core.iter().chain(&from_runtime) {
-            if let Message::AppendEntries { round, .. } = envelope.message {
-                self.rounds.insert((envelope.from, envelope.to, envelope.term), round);
-            }
-            let sent = self.sent.entry(without_commands(envelope));
-            sent.or_insert_with(|| Sent { envelope: envelope.clone(), copies: 0 }).copies += 1;
+        let sent = result.step.as_ref().map_or(&[][..], |step| &step.effects.send);
+        for envelope in sent {
+            self.put_in_flight(envelope);
         }
         self.gather_unanswered();
 
         let server = &self.replicas[id.get() as usize - 1].server;
+        self.vote_requests.entry(id).or_default().note_sent(&server.state, sent);
         let checked = self.checker.check(&action, result, server).and_then(|()| {
             let monitor = self.monitor.as_mut();
             monitor.map_or(Ok(()), |monitor| monitor.check(id, &action, result, repeat))
