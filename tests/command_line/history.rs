@@ -336,7 +336,7 @@ fn an_ok_line_fills_the_nil_of_a_cas() {
     };
     let reads = |value: &str| format!("0 invoke read nil\n0 ok read {value}");
 
-    for invoked in ["[1 nil]", "[nil 2]", "[nil nil]"] {
+    for invoked in ["[1 nil]", "[nil nil]"] {
         assert_eq!(verdict(invoked, "[1 2]", &reads("2")), "holds", "{invoked}");
         assert_eq!(verdict(invoked, "[1 2]", &reads("nil")), "violated", "{invoked}");
     }
@@ -347,6 +347,102 @@ fn an_ok_line_fills_the_nil_of_a_cas() {
     }
     let with_result = format!("{}\n0 invoke cas [nil 3]\n0 ok cas [9 9]", reads("nil"));
     assert_eq!(verdict("[1 nil]", "[1 2]", &with_result), "holds");
+}
+
+#[test]
+fn an_ok_line_must_not_replace_only_the_old_nil_of_a_cas() {
+    let mut session = Session::new("history_late_old");
+    let mut run = |invoked: &str, completed: &str| {
+        let history = format!(
+            "0 invoke cas [nil 1]\n0 ok cas [nil 1]\n1 invoke cas {invoked}\n1 ok cas {completed}"
+        );
+        session.write("history", edn(&history));
+        session.run("history history")
+    };
+
+    for completed in ["[1 2]", r#"["" 2]"#, "[false 2]"] {
+        let refused = run("[nil 2]", completed);
+        refused.must_fail(65);
+        let expected = "line 4: another OLD than the nil on line 3";
+        assert!(refused.stderr.contains(expected), "{}", refused.stderr);
+    }
+    // The two remedies: a lock that is granted twice, and a swap.
+    assert_eq!(run("[nil 2]", "[nil 2]").code, Some(1));
+    assert_eq!(run("[1 2]", "[1 2]").code, Some(0));
+}
+
+#[test]
+fn an_info_line_has_a_late_argument_but_no_error_is_one() {
+    let mut session = Session::new("history_late_info");
+    let mut code = |first: &str, info: &str, read: &str| {
+        let history = format!(
+            "0 invoke write {first}\n0 ok write 1\n0 invoke write nil\n0 info write {info}\n\
+             1 invoke read nil\n1 ok read {read}"
+        );
+        session.write("history", edn(&history));
+        let run = session.run("history history");
+        assert_eq!(run.code == Some(65), run.stderr.contains("line 3: an update without its"));
+        run.code.expect("an exit code")
+    };
+
+    assert_eq!(["1", "2", "nil"].map(|read| code("nil", "2", read)), [0, 0, 1]);
+    for info in ["nil", ":timed-out", r#""timeout""#] {
+        assert_eq!(["1", "2", "nil"].map(|read| code("nil", info, read)), [0, 65, 65], "{info}");
+        // No client logs late, so this is a write of nil.
+        assert_eq!(["1", "2", "nil"].map(|read| code("1", info, read)), [0, 1, 0], "{info}");
+    }
+}
+
+/// Returns a random history, and the same one from clients that log their arguments late.
+fn whole_and_late_history(random: &mut fastrand::Rng) -> (String, String) {
+    // A first success shows that the clients log late.
+    let mut whole = "0 invoke put \"a\"\n0 ok put \"a\"\n".to_owned();
+    let mut late = "0 invoke put nil\n0 ok put \"a\"\n".to_owned();
+
+    let values = [r#""a""#, r#""b""#, r#""ab""#];
+    for process in 1..=random.usize(1..=3) {
+        let old = values[random.usize(..3)];
+        let new = values[random.usize(..3)];
+        let pair = format!("[{old} {new}]");
+        let (function, argument, blank) = match random.usize(..5) {
+            0 | 1 => ("put", new, "nil".to_owned()),
+            2 => ("append", new, "nil".to_owned()),
+            3 => ("cas", &*pair, format!("[{old} nil]")),
+            _ => ("cas", &*pair, "[nil nil]".to_owned()),
+        };
+        let completion = match random.usize(..6) {
+            0 => format!("{process} ok {function} {argument}\n"),
+            1 => format!("{process} fail {function} {blank}\n"),
+            2 => format!("{process} info {function} {argument}\n"),
+            3 => format!("{process} info {function} {blank}\n"),
+            4 => format!("{process} info {function} :timed-out\n"),
+            _ => String::new(),
+        };
+        let read = ["nil", values[0], values[0], new][random.usize(..4)];
+        let rest = format!("{completion}0 invoke get nil\n0 ok get {read}\n");
+
+        whole += &format!("{process} invoke {function} {argument}\n{rest}");
+        late += &format!("{process} invoke {function} {blank}\n{rest}");
+    }
+    (whole, late)
+}
+
+#[test]
+fn late_arguments_keep_a_verdict_or_get_a_refusal() {
+    let mut session = Session::new("history_late_outcomes");
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut seen = BTreeSet::new();
+    for fields in [":value VALUE", ":key 1 :value VALUE", ":value [1 VALUE]"].repeat(60) {
+        let (whole, late) = whole_and_late_history(&mut random);
+        let template = format!("{{:process PROCESS :type :TYPE :f :FUNCTION {fields}}}");
+        let [expected, found] = [&whole, &late].map(|history| {
+            session.write("history", written(history, &template));
+            session.run("history history").code.expect("an exit code")
+        });
+        assert!(found == expected || found == 65, "{found}, not {expected}: {fields}\n{late}");
+        seen.insert((expected, found));
+    }
+    assert_eq!(Vec::from_iter(seen), [(0, 0), (0, 65), (1, 1), (1, 65)]);
 }
 
 #[test]

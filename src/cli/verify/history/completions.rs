@@ -1,4 +1,4 @@
-//! Pairs each successful update with its `ok` line, and refuses a line that names another key.
+//! Pairs each update with its completion, and refuses an `ok` line that names another key.
 //!
 //! An `ok` line may repeat the key, or have only a result. In a field of its own, a key is never
 //! ambiguous. But the value `[KEY VALUE]` looks like a result with two parts, so it counts as a key
@@ -13,28 +13,30 @@ use std::mem::discriminant;
 /// The values that report a success, in any case and also as a string or a keyword.
 const STATUSES: [&str; 2] = ["ok", "true"];
 
-/// The indices of the two events of a successful operation.
-pub(super) struct Success {
+/// The indices of the events of an operation that changes a key.
+pub(super) struct Update {
     pub(super) invocation: usize,
-    pub(super) completion: usize,
+    /// `None` if the history ends first.
+    pub(super) completion: Option<usize>,
 }
 
 /// Pairs the events of the operations that change a key. `operations` reports wrong pairs.
-pub(super) fn successful_updates(events: &[Event<'_>]) -> Vec<Success> {
+pub(super) fn updates(events: &[Event<'_>]) -> Vec<Update> {
     let mut open = BTreeMap::new();
-    let mut successes = Vec::new();
+    let mut updates = Vec::new();
     for (index, event) in events.iter().enumerate() {
         if event.phase == "invoke" {
             open.insert(&event.process, index);
         } else if let Some(invocation) = open.remove(&event.process)
-            && event.phase == "ok"
             && event.function == events[invocation].function
-            && !matches!(event.function.as_str(), "read" | "get")
         {
-            successes.push(Success { invocation, completion: index });
+            updates.push(Update { invocation, completion: Some(index) });
         }
     }
-    successes
+    updates.extend(open.into_values().map(|invocation| Update { invocation, completion: None }));
+
+    updates.retain(|update| !matches!(&*events[update.invocation].function, "read" | "get"));
+    updates
 }
 
 /// Refuses an update whose `ok` line names another key than its invocation.
@@ -42,9 +44,10 @@ pub(super) fn must_keep_keys(events: &[Event<'_>], kind: Option<Kind>) -> Result
     let place = place_of_keys(events, kind);
     let mut functions_with_keys = BTreeSet::new();
     let mut mismatches = Vec::new();
-    for success in successful_updates(events) {
-        let invocation = &events[success.invocation];
-        let completion = &events[success.completion];
+    for update in updates(events) {
+        let invocation = &events[update.invocation];
+        let completion = update.completion.map(|index| &events[index]);
+        let Some(completion) = completion.filter(|event| event.phase == "ok") else { continue };
         let Ok((Some(key), argument)) = key_and_value(invocation, place) else { continue };
         let Ok((ok_key, value)) = key_and_value(completion, place) else { continue };
         let has_no_key = match place {

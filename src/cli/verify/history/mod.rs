@@ -94,6 +94,13 @@ pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Ex
         let whole = if last.may_be_cut { earlier } else { &events };
         must_be_registers(whole, *object, &operations.initial).map_err(refused)?;
     }
+    if let Outcome::Refuted(refuted) = &outcome
+        && let Some(&line) = operations.left_out.get(refuted.key)
+    {
+        let reason = "an update without its argument, on which the verdict depends; expected the \
+                      argument here or on an info line, so let the client log it";
+        return Err(refused(LineError { line, reason: reason.into() }));
+    }
     let elapsed = begun.elapsed();
     let report = Report { operations: &operations, outcome, budget: *budget, elapsed };
     match format {

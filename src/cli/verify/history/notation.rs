@@ -20,6 +20,8 @@ pub(super) struct Event<'a> {
     pub(super) time: Option<i64>,
     /// Whether the file ends where the value could continue.
     pub(super) may_be_cut: bool,
+    /// Whether this is an invocation whose argument the client has never logged.
+    pub(super) lacks_argument: bool,
 }
 
 /// An invalid line.
@@ -179,6 +181,7 @@ fn event<'a>(line: usize, map: &Edn<'a>) -> Result<Event<'a>, String> {
         value: field("value").cloned(),
         time: if let Some(Edn::Atom(time)) = field("time") { time.parse().ok() } else { None },
         may_be_cut: false,
+        lacks_argument: false,
     })
 }
 
@@ -228,6 +231,7 @@ fn log_lines(text: &str) -> Result<Vec<Event<'_>>, LineError> {
             value,
             time: None,
             may_be_cut,
+            lacks_argument: false,
         });
     }
     Ok(events)

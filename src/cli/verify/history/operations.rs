@@ -32,6 +32,8 @@ pub(super) struct Operations {
     pub(super) failed: usize,
     /// The first line with an earlier `time` than the event before it.
     pub(super) out_of_order: Option<usize>,
+    /// For some keys, the line of an update that may have taken effect, but has no known argument.
+    pub(super) left_out: BTreeMap<Value, usize>,
 }
 
 /// The place of the key in an event.
@@ -67,6 +69,7 @@ impl Operations {
             succeeded: 0,
             failed: 0,
             out_of_order: events.windows(2).find(goes_back).map(|pair| pair[1].line),
+            left_out: BTreeMap::new(),
         };
         let mut open = BTreeMap::new();
         for (time, event) in (1..).zip(events) {
@@ -119,7 +122,12 @@ impl Operations {
             ("invoke", None) => {
                 let (key, value) = key_and_value(event, place)?;
                 let key = key.ok_or("no key; expected the field key in each invocation")?;
-                let operation = Operation::new(process, function(event, value)?, time, *line);
+                let function = match event.lacks_argument {
+                    // A read without a result has no effect.
+                    true => Function::Read(Value::Nil),
+                    false => function(event, value)?,
+                };
+                let operation = Operation::new(process, function, time, *line);
                 open.insert(process, Open { invocation: event, key, operation });
                 self.invoked += 1;
             }
@@ -153,7 +161,10 @@ impl Operations {
     }
 
     /// Adds an operation, unless it is a read without a result.
-    fn add(&mut self, Open { key, operation, .. }: Open<'_>) {
+    fn add(&mut self, Open { invocation, key, operation }: Open<'_>) {
+        if invocation.lacks_argument {
+            self.left_out.entry(key.clone()).or_insert(invocation.line);
+        }
         if operation.completed.is_some() || !matches!(operation.function, Function::Read(_)) {
             self.keys.entry(key).or_default().push(operation);
         }
@@ -200,7 +211,7 @@ pub(super) fn place_of_keys(events: &[Event<'_>], kind: Option<Kind>) -> Keys {
     };
     // `cas [1 nil]` lacks its argument if the completion is `[1 [OLD NEW]]`.
     let completes_keyed_cas = |event: &Event<'_>| {
-        event.phase == "ok" && event.function == "cas" && has_key_in_value(event)
+        event.phase != "invoke" && event.function == "cas" && has_key_in_value(event)
     };
     let has_keyed_cas = events.iter().any(completes_keyed_cas);
     let has_key = |event: &Event<'_>| match event.value.as_ref().and_then(pair) {
@@ -294,7 +305,7 @@ pub(super) fn must_be_registers(
                  expected a register, or this value with --initial"
             }
             ("ok", Some(argument)) if argument != value && kind.is_none() => {
-                "a read with arguments, as in a transaction; expected nil in its invocation, or --object"
+                "a read with arguments, as in a transaction; expected nil in its invocation"
             }
             ("invoke", _) if bracket(value).is_some() => {
                 arguments.insert(&event.process, value);
