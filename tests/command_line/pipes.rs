@@ -61,6 +61,28 @@ fn properties_from_a_pipe_give_the_verdict_of_their_file() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs ulimit -v")]
+fn a_pipe_without_a_definition_is_no_mapping() {
+    let session = with_files("pipes_empty");
+    session.write("empty.tla", "");
+    let run = |command: &str, mapping: &str| {
+        let script = format!("quorate {command} --invariant Spec.cfg --mapping {mapping}");
+        run_in_bash(&session, &script)
+    };
+
+    for command in ["check pair --threads 1", "ci", "simulate --steps 10", "replay failover"] {
+        for pipe in ["<(false)", r"<(echo '\* Limit == 1')", "<(echo error: no such file)"] {
+            let refused = run(command, pipe);
+            refused.must_fail(65);
+            assert!(refused.stderr.contains("no definition in this pipe"), "{}", refused.stderr);
+        }
+    }
+    for file in ["empty.tla", "/dev/null"] {
+        assert_eq!(run("replay failover", file).code, Some(0), "{file}");
+    }
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs ulimit -v")]
 fn a_module_in_a_named_pipe_is_read_once() {
     let session = with_files("pipes_named");
     let prepare = "mv Spec.tla text && mkfifo Spec.tla";

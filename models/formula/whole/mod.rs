@@ -54,6 +54,12 @@ pub fn describes_protocol(module: &str) -> bool {
     has("MODULE") && has("Init Next Spec EXCEPT INSTANCE")
 }
 
+/// Returns whether a text has no definition. One with an error is left for the parser to report.
+pub fn lacks_definitions(text: &str) -> bool {
+    let tokens = all_tokens(text, Position::START, 8);
+    tokens.is_ok_and(|tokens| tokens.iter().all(|token| !is_among(token.text, "== ≜")))
+}
+
 /// A property that can be checked.
 pub(crate) struct Property {
     pub(crate) name: Name,

@@ -118,7 +118,14 @@ impl Invariants {
             bundle += &Kind::Module.section(&name(&file), &text);
         }
         if let Some(file) = &self.mapping {
-            bundle += &Kind::Mapping.section(&name(file), &FILE.read_lossy(file)?);
+            let text = FILE.read_lossy(file)?;
+            // A shell does not notice that the program in `<(...)` has failed.
+            if is_pipe(file) && whole::lacks_definitions(&text) {
+                let why = "no definition in this pipe; expected its program to succeed, and to \
+                           write some; try without --mapping if you need none";
+                return Err(Failure::new(Exit::BadData, format_args!("{}: {why}", file.display())));
+            }
+            bundle += &Kind::Mapping.section(&name(file), &text);
         }
         Ok(bundle)
     }
