@@ -1,4 +1,5 @@
-//! The names of all properties, their source files, and the bugs that typically violate them.
+//! The names of all properties, their source files, their subjects, and the bugs that typically
+//! violate them.
 //!
 //! A report of a violation prints the file and the bugs.
 
@@ -11,6 +12,7 @@ use crate::recovery::{RECOVERABILITY, TRANSFER_COMPLETES};
 use crate::refinement::REFINEMENT;
 use crate::refinement::coupling::COUPLED;
 use crate::refinement::extra_check::FORMULAS;
+use crate::subject::Subject;
 
 /// Returns the names of all properties. If an action violates several, the first is reported.
 pub fn property_names() -> impl Iterator<Item = &'static str> {
@@ -33,11 +35,12 @@ struct Source {
     property: &'static str,
     file: &'static str,
     broken_by: &'static str,
+    subject: Option<Subject>,
 }
 
 impl Source {
     const fn of<P: Property>() -> Source {
-        Source { property: P::NAME, file: P::FILE, broken_by: P::BROKEN_BY }
+        Source { property: P::NAME, file: P::FILE, broken_by: P::BROKEN_BY, subject: P::SUBJECT }
     }
 }
 
@@ -57,29 +60,34 @@ const OTHERS: &[Source] = &[
         file: "models/specification/refinement/mod.rs",
         broken_by: "a step that the abstract protocol does not allow, such as a commit without a \
                     majority, or a message that is sent before its write is durable",
+        subject: Some(Subject::LEADER),
     },
     Source {
         property: COUPLED,
         file: "models/specification/refinement/coupling/mod.rs",
         broken_by: "a server that changes its state without reporting the abstract action, and by \
                     a server that reports an action without changing its state",
+        subject: Some(Subject::LEADER),
     },
     Source {
         property: FORMULAS,
         file: "models/specification/refinement/extra_check.rs",
         broken_by: "every bug that breaks the refinement, and by a formula of the proofs that \
                     differs from the abstract protocol",
+        subject: Some(Subject::LEADER),
     },
     Source {
         property: INVARIANT,
         file: "models/specification/abstract_protocol/invariant.rs",
         broken_by: "a step that the abstract protocol does not allow, also from a state that no \
                     run reaches",
+        subject: None,
     },
     Source {
         property: ASSERTIONS,
         file: "models/specification/assertions.rs",
         broken_by: "a core that violates one of its own assumptions",
+        subject: Some(Subject::LEADER),
     },
     Source {
         property: RECOVERABILITY,
@@ -87,24 +95,28 @@ const OTHERS: &[Source] = &[
         broken_by: "a lost message that is never repeated, by votes that are refused to every \
                     candidate, by entries that are never committed or never applied, and by a \
                     leader that waits for a server that is down",
+        subject: None,
     },
     Source {
         property: TRANSFER_COMPLETES,
         file: "models/specification/recovery/transfer.rs",
         broken_by: "a leader that hands over too early, never or to another server, and by a \
                     successor that does not start an election at once",
+        subject: Some(Subject::FOLLOWER),
     },
     Source {
         property: CONVERGENCE,
         file: "models/specification/convergence/mod.rs",
         broken_by: "a timer that is restarted too often or never, by a leader that stays in office \
                     without a majority, and by a server that blocks or disrupts elections",
+        subject: None,
     },
     Source {
         property: LINEARIZABILITY,
         file: "models/specification/client_history.rs",
         broken_by: "reads that a deposed leader answers, by writes that are lost or applied \
                     twice, and by answers to the wrong request",
+        subject: Some(Subject::ANSWER),
     },
 ];
 
@@ -114,9 +126,27 @@ pub fn definition(property: &str) -> Option<Definition> {
     Some(Definition { file: source.file, broken_by: source.broken_by.to_owned() })
 }
 
+/// Returns the subject of the built-in property with this name. One that plays its own runs from
+/// each state has none, because it can fail within any bounds.
+pub fn subject_of(property: &str) -> Option<Subject> {
+    TYPES.iter().chain(OTHERS).find(|source| source.property == property)?.subject
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{Definition, definition, property_names};
+    use super::{Definition, PROPERTIES, definition, property_names, subject_of};
+    use crate::reachability::{self, WITHOUT_EFFECT};
+
+    #[test]
+    fn every_safety_property_has_a_subject_that_no_reduction_hides() {
+        for property in PROPERTIES {
+            let subject = subject_of(property.name).expect(property.name);
+            for goal in subject.goals {
+                assert!(reachability::find(goal).is_some(), "{goal}");
+                assert!(!WITHOUT_EFFECT.contains(goal), "{goal}");
+            }
+        }
+    }
 
     #[test]
     fn every_property_has_a_definition() {

@@ -28,6 +28,7 @@ pub mod reachability;
 pub mod recovery;
 mod refinement;
 mod scenario;
+mod subject;
 mod transition;
 mod window;
 
@@ -41,7 +42,7 @@ pub use assertions::{ASSERTIONS, guarded};
 #[doc(hidden)]
 pub use client_history::{ClientHistory, LINEARIZABILITY};
 #[doc(hidden)]
-pub use definition::{Definition, definition, property_names};
+pub use definition::{Definition, definition, property_names, subject_of};
 #[doc(hidden)]
 pub use deprecated::*;
 #[doc(hidden)]
@@ -74,6 +75,8 @@ pub use scenario::record::{
 };
 pub use scenario::replay::{Performed, Replay, replay};
 pub use scenario::{Scenario, ScenarioError};
+#[doc(hidden)]
+pub use subject::Subject;
 pub use transition::{Transition, Violation};
 #[doc(hidden)]
 pub use window::checker::WindowChecker;

@@ -3,7 +3,7 @@
 
 use super::abstraction::Abstraction;
 use super::evaluator::{Evaluator, Exception, States};
-use super::messages::{MESSAGES, MessageFacts};
+use super::messages::{MESSAGES, MessageFacts, unknown_messages};
 use super::tables::{Shape, Tables};
 use super::universe::Universe;
 use crate::forms::{REPLICATION, parse};
@@ -146,6 +146,10 @@ impl Formulas {
 }
 
 impl ExtraCheck for Formulas {
+    fn unknown_messages(&self) -> Option<String> {
+        unknown_messages()
+    }
+
     fn check_step(&self, step: &AbstractStep<'_>) -> Result<(), String> {
         let begun = Instant::now();
         let Some(structures) = self.structures(step)? else {

@@ -42,4 +42,5 @@ mod terminal;
 mod texts;
 mod traces;
 mod verdicts;
+mod warnings;
 mod without_proc;

@@ -6,6 +6,7 @@ use crate::{
 use core::fmt;
 use quorate_search::on_disk;
 use quorate_specification::convergence::{Calm, Convergence};
+use quorate_specification::custom::Unchecked;
 
 /// The progress of a running check.
 #[derive(Clone, Copy, Debug)]
@@ -86,6 +87,10 @@ pub enum CheckError {
     Contradicted(Contradiction),
     /// The check has a checkpoint, which [`Engine::Stateright`] can neither resume nor save.
     UnsupportedCheckpoint,
+    /// The search has found no violation, but has not evaluated these properties: a whole
+    /// specification reads what the model lacks, or the refinement does not know a message of an
+    /// edited core.
+    Unchecked(Unchecked),
 }
 
 /// The reason why a liveness property has no verdict.
@@ -138,6 +143,7 @@ impl fmt::Display for CheckError {
             CheckError::OnDisk(error) => write!(f, "{error}"),
             CheckError::Liveness(name, error) => write!(f, "{name}: {}", error.text()),
             CheckError::Contradicted(contradiction) => write!(f, "{contradiction}"),
+            CheckError::Unchecked(unchecked) => write!(f, "{unchecked}"),
             CheckError::NoStorage => {
                 write!(f, "the search has no folder; call ModelCheck::on_disk")
             }

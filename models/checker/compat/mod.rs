@@ -1,6 +1,6 @@
 //! The functions of earlier releases. Each is a call of [`ModelCheck`]. A liveness property without
-//! a verdict, or a contradicted assumption, is reported as missing, because their errors cannot
-//! express it.
+//! a verdict, an unchecked property or a contradicted assumption is reported as missing, because
+//! their errors cannot express it.
 
 pub(crate) mod names;
 
@@ -19,6 +19,7 @@ fn unchecked(error: CheckError) -> Report {
     Report::unchecked(vec![match error {
         CheckError::Liveness(name, _) => name,
         CheckError::Contradicted(found) => found.assumption.name(),
+        CheckError::Unchecked(_) => "the unchecked properties",
         _ => unreachable!("of another engine: {error}"),
     }])
 }

@@ -71,3 +71,59 @@ fn records_do_not_apply_to_a_check_with_other_states() {
         assert_eq!((check.recorded_states(), check.recorded_sets()), (None, None));
     }
 }
+
+#[test]
+fn an_unchecked_property_is_no_pass_and_hides_no_violation() {
+    use quorate_models::CheckError;
+    use quorate_specification::custom::Properties;
+
+    let run = |formula: &str, property, engine| {
+        let mut custom = Properties::parse(formula).expect("a formula");
+        custom.give_up("Quiet", "it reads messages");
+        ModelCheck::new(TINY).properties(&custom).property(property).engine(engine).run(&mut |_| {})
+    };
+    for engine in [Engine::DepthFirst, Engine::BreadthFirst, Engine::Covering, Engine::Stateright] {
+        let holds = "Mine == Len(committed) >= 0";
+        let Err(CheckError::Unchecked(unchecked)) = run(holds, None, engine) else {
+            panic!("{engine:?} passes")
+        };
+        assert_eq!(unchecked.properties, [("Quiet".into(), "it reads messages".into())]);
+
+        let selected = run(holds, Some("Mine"), engine).expect("a verdict");
+        assert!(matches!(selected.report.verdict, Verdict::Exhausted));
+        let violated = run("Mine == Len(committed) = 0", None, engine).expect("a verdict");
+        assert!(matches!(violated.report.verdict, Verdict::Violated(_)));
+    }
+}
+
+#[test]
+fn a_check_that_does_not_know_a_message_is_no_pass() {
+    use quorate_cluster::{Command, Envelope};
+    use quorate_models::CheckError;
+    use quorate_specification::{Abstract, AbstractStep, ExtraCheck};
+
+    #[derive(Debug)]
+    struct Ignorant;
+
+    impl ExtraCheck for Ignorant {
+        fn check_step(&self, _: &AbstractStep<'_>) -> Result<(), String> {
+            Ok(())
+        }
+
+        fn check_message(&self, _: &Abstract<Command>, _: &Envelope) -> Result<(), String> {
+            Ok(())
+        }
+
+        fn unknown_messages(&self) -> Option<String> {
+            Some("no rule for Ping".into())
+        }
+    }
+
+    let run = |property| {
+        let check = ModelCheck::new(Bounds { refinement: true, ..TINY }).property(property);
+        check.extra_check(Some(std::sync::Arc::new(Ignorant))).run(&mut |_| {})
+    };
+    let error = run(None).expect_err("no pass");
+    assert!(matches!(error, CheckError::Unchecked(_)) && error.to_string().contains("Ping"));
+    assert!(run(Some("VoteOnce")).is_ok());
+}

@@ -2,6 +2,7 @@
 
 use super::text::{committed_entry, committed_prefix, common_prefix, entry, entry_at, equal_up_to};
 use super::{Check, Clause, Facts, Past, Property, ServerChange, Verdict};
+use crate::subject::Subject;
 use quorate_cluster::{BeforeStep, Committed, Server, State};
 use quorate_core::{Applied, Index};
 
@@ -23,6 +24,7 @@ impl Property for StateMachineSafety {
         nearly every bug that breaks another property, and by applying entries that are not \
         committed";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::COMMIT);
     const END_TO_END: bool = true;
     const CLAUSE: Option<Clause> = Some(Clause::Server(applied_is_committed));
     const CHECKS: &'static [Check] = &[
@@ -108,6 +110,7 @@ impl Property for ApplyInOrder {
     const BROKEN_BY: &'static str =
         "a last applied index that changes without the state machine, and the reverse";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::COMMIT);
     const END_TO_END: bool = true;
     const CHECKS: &'static [Check] = &[Check::Server(applies_in_order)];
 }
@@ -154,6 +157,7 @@ impl Property for AppliedKept {
     const BROKEN_BY: &'static str =
         "applying an entry before it is durable, and by removing entries without a conflict";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::COMMIT);
     const CLAUSE: Option<Clause> = Some(Clause::Server(applied_is_durable));
     const CHECKS: &'static [Check] =
         &[Check::clause::<Self>(), Check::Server(applied_stays_durable)];

@@ -5,6 +5,7 @@ use super::text::{
     snapshot_is_committed,
 };
 use super::{Check, Clause, Property, Replica, Replicas, Verdict};
+use crate::subject::Subject;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Committed, Server, published};
 use quorate_core::{Index, ServerSet, Term};
@@ -25,6 +26,7 @@ impl Property for LeaderCompleteness {
         a vote for a candidate with an older log, by comparing only the lengths of logs, by \
         counting replicas of older terms (Figure 8), and by the loss of a committed entry";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::SECOND_LEADER);
     const END_TO_END: bool = true;
     const CLAUSE: Option<Clause> = Some(Clause::Server(leader_holds_committed));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
@@ -67,6 +69,7 @@ impl Property for SnapshotCommitted {
         a snapshot of entries that are not committed, by one with the position of another entry, \
         and by one without the last membership change";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::SNAPSHOT);
     const CLAUSE: Option<Clause> = Some(Clause::Server(snapshots_are_committed));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
@@ -111,6 +114,7 @@ impl Property for CommittedDurable {
         an acknowledgement before the entry is durable, by a leader that counts its own disk too \
         early, by removing entries without a conflict, and by the loss of a disk";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::COMMIT);
     const CLAUSE: Option<Clause> = Some(Clause::Replicas(majority_holds_committed));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
@@ -160,6 +164,7 @@ impl Property for CommitKnown {
         a commit index beyond the entries that the message verifies, and by a leader that counts \
         entries without an acknowledgement";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::COMMIT);
     const CLAUSE: Option<Clause> = Some(Clause::Server(commit_index_is_true));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
@@ -198,6 +203,7 @@ impl Property for MatchDurable {
         acknowledging entries that are not durable or not verified, and by taking another message \
         for an acknowledgement";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::FOLLOWER);
     const CLAUSE: Option<Clause> = Some(Clause::Replicas(match_indices_are_true));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }

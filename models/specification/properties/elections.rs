@@ -2,6 +2,7 @@
 
 use super::text::{name, names};
 use super::{Check, Clause, Facts, Property, ServerChange, Verdict, Votes};
+use crate::subject::Subject;
 use quorate_cluster::Server;
 use quorate_core::{ServerId, Term};
 
@@ -22,6 +23,7 @@ impl Property for ElectionSafety {
         a vote that is lost in a crash, given twice or counted twice, by a vote of an older term, \
         and by a quorum that is not a majority";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::RIVALS);
     const END_TO_END: bool = true;
     const CLAUSE: Option<Clause> = Some(Clause::Facts(terms_have_one_leader));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
@@ -53,6 +55,7 @@ impl Property for VoteOnce {
         a vote that is sent before it is durable, by a term that is durable without its vote, by \
         a vote that ignores `voted_for`, and by a restart with an empty disk";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::LEADER);
     const CLAUSE: Option<Clause> = Some(Clause::Votes(votes_are_for_one));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>(), Check::Server(votes_are_kept)];
 }
@@ -108,6 +111,7 @@ impl Property for LeaderVotes {
         a leader that votes for another server, and by a candidate that counts its own vote \
         before it is durable";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::LEADER);
     const CLAUSE: Option<Clause> = Some(Clause::Votes(leader_voted));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }

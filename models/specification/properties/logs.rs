@@ -2,6 +2,7 @@
 
 use super::text::{common_prefix, entry_at, equal_up_to, last_same_term};
 use super::{Check, Clause, Property, Replica, Replicas, ServerChange, Verdict};
+use crate::subject::Subject;
 use quorate_cluster::{Committed, Log, Server};
 use quorate_core::{Index, Role, ServerId};
 
@@ -20,6 +21,7 @@ impl Property for LeaderAppendOnly {
     const READING: &'static str = "A leader only appends to its log.";
     const BROKEN_BY: &'static str = "a leader that accepts AppendEntries of its own term";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::LEADER);
     const END_TO_END: bool = true;
     const CHECKS: &'static [Check] = &[Check::Server(leaders_only_append)];
 }
@@ -59,6 +61,7 @@ impl Property for LogMatching {
     const BROKEN_BY: &'static str =
         "taking entries without comparing the previous term, and by two leaders of one term";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::FOLLOWER);
     const END_TO_END: bool = true;
     const CLAUSE: Option<Clause> = Some(Clause::Replicas(logs_match));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
@@ -131,6 +134,7 @@ impl Property for LogTerms {
         entries from a leader of an older term, and by a disk that stores entries without their \
         term";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::LEADER);
     const CLAUSE: Option<Clause> = Some(Clause::Server(log_terms_are_ordered));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }

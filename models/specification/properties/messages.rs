@@ -2,6 +2,7 @@
 
 use super::{Check, Property, ServerChange, Verdict};
 use crate::scenario::describe::refusal_in_words;
+use crate::subject::Subject;
 use quorate_core::Event;
 
 const FILE: &str = "models/specification/properties/messages.rs";
@@ -23,6 +24,7 @@ impl Property for NoRefusal {
         a server that sends a message before its write is durable, by two leaders of one term, \
         and by a reply to another request";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::FOLLOWER);
     const CHECKS: &'static [Check] = &[Check::Server(refuses_nothing)];
 }
 

@@ -44,6 +44,7 @@ pub use requests::{Integrity, OneOutcome};
 pub use text::committed_prefix;
 pub use waiting::RequestsKept;
 
+use crate::subject::Subject;
 use crate::transition::{Transition, Violation};
 use quorate_cluster::Cluster;
 
@@ -61,6 +62,9 @@ pub trait Property {
     const FILE: &'static str = "";
     /// Whether the property is an end-to-end guarantee, and not only a rule for servers.
     const END_TO_END: bool = false;
+    /// The situation without which the property cannot fail. Each built-in property names one.
+    #[doc(hidden)]
+    const SUBJECT: Option<Subject> = None;
     /// A check of states that costs a search less than [`Check::State`]. If there is one, the first
     /// of the checks must be [`Check::clause`].
     const CLAUSE: Option<Clause> = None;

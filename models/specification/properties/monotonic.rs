@@ -4,6 +4,7 @@
 //! cannot.
 
 use super::{Check, Clause, Property, ServerChange, Verdict};
+use crate::subject::Subject;
 use quorate_cluster::{Committed, Server, State};
 use quorate_core::Role;
 
@@ -23,6 +24,7 @@ impl Property for TermMonotonic {
         acting on a term before it is durable, by taking the term from the wrong message, and by \
         a restart with an older disk";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::LEADER);
     const CHECKS: &'static [Check] = &[Check::Server(terms_never_fall)];
 }
 
@@ -59,6 +61,7 @@ impl Property for CommitMonotonic {
         copying the leader's commit index without comparison, because an old message has an old \
         one";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::COMMIT);
     const CHECKS: &'static [Check] = &[Check::Server(commit_indices_never_fall)];
 }
 
@@ -93,6 +96,7 @@ impl Property for MatchMonotonic {
         "A leader's match indices and confirmed rounds never decrease in its term.";
     const BROKEN_BY: &'static str = "storing the last acknowledgement instead of the greatest";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::FOLLOWER);
     const CHECKS: &'static [Check] = &[Check::Server(match_indices_never_fall)];
 }
 
@@ -142,6 +146,7 @@ impl Property for NextGtMatch {
     const BROKEN_BY: &'static str =
         "backing up after an old rejection, and by advancing only one of the two indices";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::FOLLOWER);
     const CLAUSE: Option<Clause> = Some(Clause::Server(next_indices_are_greater));
     const CHECKS: &'static [Check] =
         &[Check::clause::<Self>(), Check::Server(next_indices_stay_greater)];

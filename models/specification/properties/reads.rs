@@ -2,6 +2,7 @@
 
 use super::requests::{answers, waiting_for};
 use super::{Check, Facts, Property, ServerChange, Verdict};
+use crate::subject::Subject;
 use quorate_cluster::WaitingKind;
 use quorate_core::Outcome;
 
@@ -23,6 +24,7 @@ impl Property for ReadNeverStale {
         a read without a confirmation by a majority, by a confirmation older than the read, by a \
         read index from before the term's first commit, and by an answer before applying it";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::READ);
     const END_TO_END: bool = true;
     const CHECKS: &'static [Check] =
         &[Check::ServerAndFacts { of: answers, holds: reads_are_fresh }];

@@ -4,6 +4,7 @@ use super::application::commits_or_applies;
 use super::text::entry;
 use super::{Check, Facts, Property, Requests, ServerChange, Verdict};
 use crate::scenario::describe::outcome_in_words;
+use crate::subject::Subject;
 use quorate_cluster::{Command, Entry, Waiting, WaitingKind};
 use quorate_core::{Index, Outcome, Payload, Reply, RequestId};
 
@@ -28,6 +29,7 @@ impl Property for OneOutcome {
         answering a write when another entry is committed in its place, and by denying an effect \
         that is still possible";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::ANSWER);
     const END_TO_END: bool = true;
     const CHECKS: &'static [Check] =
         &[Check::ServerAndFacts { of: answers, holds: answers_are_true }];
@@ -170,6 +172,7 @@ impl Property for Integrity {
     const BROKEN_BY: &'static str =
         "a leader that appends a request twice, and by invented entries";
     const FILE: &'static str = FILE;
+    const SUBJECT: Option<Subject> = Some(Subject::COMMAND);
     const END_TO_END: bool = true;
     const CHECKS: &'static [Check] =
         &[Check::ServerAndFacts { of: commits_or_applies, holds: commands_come_from_clients }];

@@ -2,6 +2,7 @@
 
 use super::requests::is_command_of;
 use super::{Check, Clause, Facts, Property, ServerChange, Verdict};
+use crate::subject::Subject;
 use quorate_cluster::{Server, WaitingKind};
 
 /// A server keeps each request until it answers, and answers before it leaves its term or office.
@@ -19,6 +20,7 @@ impl Property for RequestsKept {
         "A server keeps each request until it answers, at the latest when its term ends.";
     const BROKEN_BY: &'static str = "dropping a request without an answer, and by forgetting requests at the end of a leadership";
     const FILE: &'static str = "models/specification/properties/waiting.rs";
+    const SUBJECT: Option<Subject> = Some(Subject::ANSWER);
     const CLAUSE: Option<Clause> = Some(Clause::Facts(leader_knows_its_requests));
     const CHECKS: &'static [Check] =
         &[Check::clause::<Self>(), Check::ServerAndFacts { of: moves_on, holds: nothing_waits }];

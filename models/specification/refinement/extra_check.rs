@@ -39,4 +39,10 @@ pub trait ExtraCheck: Debug + Send + Sync {
     /// # Errors
     /// Returns the reason if it does not.
     fn check_message(&self, state: &Abstract<Command>, envelope: &Envelope) -> Result<(), String>;
+
+    /// Describes the messages of an edited core for which the check has no rule, if there are any.
+    #[doc(hidden)]
+    fn unknown_messages(&self) -> Option<String> {
+        None
+    }
 }

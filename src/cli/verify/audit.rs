@@ -6,9 +6,9 @@ use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print, print_j
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shell_word, wrapped};
 use crate::cli::shell::values::{self, Format};
 use crate::cli::verify::audit_trace;
+use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::export::Export;
 use crate::cli::verify::invariants::{self, Invariants};
-use crate::cli::verify::unknown_messages;
 use quorate_audit::{Coverage, RecordedViolation, Report, audit_with};
 use quorate_core::Term;
 use quorate_specification::Violation;
@@ -46,7 +46,7 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
         let html = arguments.html.as_deref();
         return audit_trace::run(&arguments.trace, custom, html, arguments.format);
     }
-    unknown_messages::note_for_refinement(custom);
+    custom.note_refinement();
     arguments.export.check(&[], arguments.html.as_deref())?;
     let length = directories.iter().map(|directory| length(directory)).sum();
     let (begun, mut line) = (Instant::now(), ProgressLine::new());
@@ -69,7 +69,7 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
         Format::Json => print_json(&as_json(&report, custom, elapsed))?,
     }
     arguments.export.audit(directories, &report)?;
-    Ok(verdict(&report, custom).1)
+    Ok(conclusion(&report, custom).exit())
 }
 
 /// Returns the remedy for arguments that are no recordings. A file is most likely a trace.
@@ -93,14 +93,10 @@ fn progress(elapsed: Duration, done: u64, length: u64) -> String {
     format!("{}: {:.0} % of the recordings, {left:.0} s left", seconds(elapsed), share * 100.0)
 }
 
-/// Returns the machine-readable verdict and the exit code.
-fn verdict(report: &Report, custom: &Properties) -> (&'static str, Exit) {
+fn conclusion(report: &Report, custom: &Properties) -> Conclusion {
     match &report.finding {
-        Some(_) => ("violated", Exit::Violated),
-        None if !report.is_complete() || !custom.unchecked().is_empty() => {
-            ("incomplete", Exit::Incomplete)
-        }
-        None => ("holds", Exit::Holds),
+        Some(_) => Conclusion::Violated,
+        None => Conclusion::without_violation(report.is_complete(), custom),
     }
 }
 
@@ -206,7 +202,7 @@ fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {
         })
     });
     json!({
-        "verdict": verdict(report, custom).0,
+        "verdict": conclusion(report, custom).word("holds"),
         "servers": report.servers.iter().map(server).collect::<Vec<Value>>(),
         "invariant": invariants::json(custom, violation.is_some()),
         "seconds": elapsed.as_secs_f64(),

@@ -7,6 +7,7 @@ use crate::cli::shell::output_file::{self, must_be_writable, must_differ};
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print, print_json};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped};
 use crate::cli::shell::values::Format;
+use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::invariants;
 use quorate_explorer::foreign_with;
 use quorate_specification::custom::Properties;
@@ -57,15 +58,13 @@ pub(crate) fn run(
         Format::Human => print(&text(&report, custom, html, elapsed))?,
         Format::Json => print_json(&as_json(&report, custom, elapsed))?,
     }
-    Ok(verdict(&report, custom).1)
+    Ok(conclusion(&report, custom).exit())
 }
 
-/// Returns the machine-readable verdict and the exit code.
-fn verdict(report: &Report, custom: &Properties) -> (&'static str, Exit) {
+fn conclusion(report: &Report, custom: &Properties) -> Conclusion {
     match report.violation {
-        Some(_) => ("violated", Exit::Violated),
-        None if report.holds() && custom.unchecked().is_empty() => ("holds", Exit::Holds),
-        None => ("incomplete", Exit::Incomplete),
+        Some(_) => Conclusion::Violated,
+        None => Conclusion::without_violation(report.holds(), custom),
     }
 }
 
@@ -175,7 +174,7 @@ fn page(report: &Report, custom: &Properties) -> String {
     about.extend(report.missing.iter().map(|missing| format!("Incomplete, because {missing}.")));
     about.extend(report.method().map(|method| format!("Checked: {method}")));
     about.push(report.limits().join(" "));
-    let is_incomplete = matches!(verdict(report, custom).1, Exit::Incomplete);
+    let is_incomplete = conclusion(report, custom) == Conclusion::Incomplete;
     foreign_with(&about, &report.frames, report.rules(), custom, is_incomplete)
 }
 
@@ -205,7 +204,7 @@ fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {
         |Harm { what, file, line, .. }: &Harm| json!({ "what": what, "file": file, "line": line });
 
     json!({
-        "verdict": verdict(report, custom).0,
+        "verdict": conclusion(report, custom).word("holds"),
         "seconds": elapsed.as_secs_f64(),
         "method": if report.is_direct { "direct" } else { "guards" },
         "deviations": report.deviations.iter().map(deviation).collect::<Vec<Value>>(),

@@ -5,9 +5,9 @@ pub(crate) use super::invariant_files::Invariants;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::{Colour, note};
 use crate::cli::shell::text::{count, labelled, wrapped};
+use crate::cli::verify::conclusion::UNKNOWN_MESSAGES;
 use crate::cli::verify::properties;
 use crate::cli::verify::stale_read::Harm;
-use crate::cli::verify::unknown_messages;
 use quorate_cluster::CollectMap;
 use quorate_specification::Scenario;
 use quorate_specification::custom::{EVALUATION, Properties, VacuousImplication};
@@ -82,11 +82,6 @@ pub(crate) fn left_out(custom: &Properties) -> String {
     rows.map(|(label, text)| labelled(label, WIDTH, &text)).collect()
 }
 
-/// Returns the exit code of a check that has ended without a violation.
-pub(crate) fn exit(custom: &Properties) -> Exit {
-    if custom.unchecked().is_empty() { Exit::Holds } else { Exit::Incomplete }
-}
-
 /// Warns of each unchecked property, so that the user need not wait for the report.
 pub(crate) fn warn_of_unchecked(unchecked: &[(String, String)]) {
     for (name, why) in unchecked {
@@ -117,12 +112,14 @@ pub(crate) fn holds(custom: &Properties, verdict: &str) -> (String, Colour) {
 /// implications, and becomes INCOMPLETE if a property is unchecked.
 pub(crate) fn holds_in(subject: &str, custom: &Properties, verdict: &str) -> (String, Colour) {
     let checked = checked(custom, subject);
-    if unknown_messages::are_noted(custom) {
-        return (unknown_messages::VERDICT.to_owned() + &checked, Colour::Yellow);
-    }
-    if let unchecked @ 1.. = custom.unchecked().len() {
-        let text =
-            format!("INCOMPLETE: no violation, but {unchecked} of your properties went unchecked");
+    if let Err(unchecked) = custom.must_all_be_checked() {
+        let number = unchecked.properties.len();
+        let text = match unchecked.has_unknown_messages() {
+            true => UNKNOWN_MESSAGES.to_owned(),
+            false => {
+                format!("INCOMPLETE: no violation, but {number} of your properties went unchecked")
+            }
+        };
         return (text + &checked, Colour::Yellow);
     }
     let verdict = verdict.to_owned() + &checked;
@@ -146,7 +143,7 @@ pub(crate) fn rows(custom: &Properties) -> String {
 
 /// Returns the field `invariant` of a report. A violation ends a run too early to judge vacuity.
 pub(crate) fn json(custom: &Properties, is_violated: bool) -> Value {
-    if custom.is_empty() && custom.unchecked().is_empty() {
+    if custom.is_empty() && custom.must_all_be_checked().is_ok() {
         return Value::Null;
     }
     let vacuous = custom.vacuous().into_iter().filter(|_| !is_violated);
@@ -169,8 +166,8 @@ fn a_check_that_does_not_know_a_message_is_incomplete() {
     for property in [quorate_specification::REFINEMENT, quorate_specification::FORMULAS] {
         let mut custom = Properties::default();
         custom.give_up(property, "extend rules.rs");
-        assert_eq!(holds(&custom, "EXHAUSTED").0, unknown_messages::VERDICT);
-        assert_eq!(exit(&custom), Exit::Incomplete);
+        assert_eq!(holds(&custom, "EXHAUSTED").0, UNKNOWN_MESSAGES);
+        assert_eq!(super::conclusion::Conclusion::of_finished(&custom).exit(), Exit::Incomplete);
         assert!(rows(&custom).contains("extend rules.rs"));
     }
 }

@@ -8,6 +8,7 @@ mod check;
 mod ci;
 mod compat;
 mod compiled_core;
+mod conclusion;
 mod coverage;
 mod diagram;
 mod end_to_end;
@@ -31,7 +32,6 @@ mod simulate;
 mod simulate_servers;
 mod stale_read;
 mod stories;
-mod unknown_messages;
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};

@@ -5,12 +5,12 @@ use crate::cli::shell::output_file::must_be_writable;
 use crate::cli::shell::terminal::{Colour, coloured, print, print_unwrapped};
 use crate::cli::shell::text::count;
 use crate::cli::verify::compat::old_record;
+use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::diagram::diagram;
 use crate::cli::verify::explore;
 use crate::cli::verify::export::Export;
 use crate::cli::verify::invariants::{self, Invariants};
 use crate::cli::verify::stories::read;
-use crate::cli::verify::unknown_messages;
 use quorate_specification::custom::Properties;
 use quorate_specification::{Replay, Scenario, abridged_record, first_difference, record, replay};
 use std::fmt::Write;
@@ -48,7 +48,7 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     let scenario = Scenario::parse(&text).map_err(fail)?;
     let run = replay(&scenario).map_err(fail)?;
     let custom = &mut scenario.properties().clone();
-    unknown_messages::note_for_refinement(custom);
+    custom.note_refinement();
     let option = arguments.invariants.option();
     let next = explore::command(file) + &option;
     // The record in the file is of a run with its own properties, and ends at their violation.
@@ -68,7 +68,7 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     arguments.export.scenario(&name, &text, &run)?;
     if run.violation.is_none() {
-        return Ok(invariants::exit(custom));
+        return Ok(Conclusion::of_finished(custom).exit());
     }
     print(&format!("  next       {next}\n"))?;
     Ok(Exit::Violated)
@@ -119,7 +119,7 @@ fn report(run: &Replay, custom: &Properties, script: &str) -> String {
             let text = invariants::explained(custom, found.property, &why, script);
             return coloured(&text, Colour::Red) + &invariants::left_out(custom);
         }
-        (None, Some(expected)) if custom.unchecked().is_empty() => {
+        (None, Some(expected)) if Conclusion::of_finished(custom) == Conclusion::Holds => {
             let holds = holds + &invariants::checked_protocol(custom);
             (format!("{holds}; the scenario expects that {expected} is violated"), Colour::Yellow)
         }

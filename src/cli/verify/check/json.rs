@@ -4,6 +4,7 @@ use crate::cli::verify::check::arguments::ENGINES;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::verdicts::{PropertyVerdict, word};
+use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::end_to_end::EndToEnd;
 use crate::cli::verify::stale_read::Harm;
 use crate::cli::verify::{coverage, formulas, invariants};
@@ -20,7 +21,7 @@ impl Finished<'_> {
         let (report, check) = (&outcome.report, self.check());
         let search = ENGINES.iter().find(|(_, engine)| *engine == outcome.engine);
         let (verdict, stopped_by) = match &report.verdict {
-            Verdict::Exhausted if !self.custom.unchecked().is_empty() => {
+            Verdict::Exhausted if Conclusion::of_finished(self.custom) != Conclusion::Holds => {
                 ("incomplete", Some("unchecked properties".to_owned()))
             }
             Verdict::Incomplete(reason) => ("incomplete", Some(reason.to_string())),
@@ -52,6 +53,7 @@ impl Finished<'_> {
             "ordered_timers": arguments.has_ordered_timers(),
             "contradictions": self.contradictions_json(),
             "verdict": verdict,
+            "warnings": self.warnings(),
             "verdicts": Vec::from_iter(self.verdicts.iter().map(PropertyVerdict::json)),
             "distinct": report.counts.distinct,
             "generated": report.counts.generated,

@@ -17,6 +17,7 @@ pub(crate) mod render;
 mod repeat;
 mod selection;
 mod verdicts;
+mod warnings;
 mod without_leader;
 
 use crate::cli::shell::allocator::request_huge_pages;
@@ -27,8 +28,8 @@ use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{note, print, print_json};
 use crate::cli::shell::values::Format;
+use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
-use crate::cli::verify::unknown_messages;
 use crate::cli::verify::{coverage, explore, formulas, inductive, invariants, memory};
 use arguments::CheckArguments;
 use checkpoint::Subject;
@@ -68,16 +69,10 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     arguments.validate_together(line)?;
     let Some(model) = arguments.model() else { return without_leader::run(arguments.format) };
 
-    let mut custom = custom.select(arguments.property);
-    if arguments.bounds(model).refinement {
-        unknown_messages::note_for_refinement(&mut custom);
-    }
-    if arguments.formulas {
-        unknown_messages::note_for_formulas(&mut custom);
-    }
-    let custom = &custom;
+    let formulas = arguments.formulas.then(formulas::prepared);
+    let check = arguments.check(model).properties(&custom).extra_check(as_extra_check(&formulas));
+    let custom = &check.promised_properties();
 
-    let check = arguments.check(model).properties(custom);
     let is_saved = arguments.is_on_disk() || arguments.checkpoint.is_some();
     liveness::must_be_possible(&check, is_saved, arguments.continues, line)?;
     if arguments.update_counts && check.calm().is_some() {
@@ -90,7 +85,6 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     arguments.export.check_with_save(&arguments.invariants.files(), html, save)?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     memory::must_suffice(arguments.threads())?;
-    let formulas = arguments.formulas.then(formulas::prepared);
     let run = Run { arguments, line, model, custom, begun, formulas };
     if !arguments.is_on_disk() {
         return run.in_memory();
@@ -129,7 +123,7 @@ impl Run<'_> {
             return Ok(Exit::Violated);
         }
         let mut printer = self.announce();
-        let first = check.run(&mut move |progress| printer.show(progress));
+        let first = check.run_despite_unchecked(&mut move |progress| printer.show(progress));
         let mut custom = custom.clone();
         let (result, verdicts) = self.repeat(first, &resources, &mut custom);
         let outcome = result.map_err(|error| self.incomplete(&error))?;
@@ -171,8 +165,9 @@ impl Run<'_> {
         }
         let mut printer = (!is_child).then(|| self.announce());
         let check = self.check(&resources).on_disk(storage.clone(), workers);
-        let result =
-            check.run(&mut move |now| printer.iter_mut().for_each(|printer| printer.show(now)));
+        let result = check.run_despite_unchecked(&mut move |now| {
+            printer.iter_mut().for_each(|printer| printer.show(now))
+        });
         if arguments.checkpoint.is_none() {
             // This succeeds only after all workers have deleted their files.
             let _ = std::fs::remove_dir(&storage.folder);
@@ -238,11 +233,10 @@ impl Run<'_> {
     }
 
     fn check(&self, resources: &Resources) -> ModelCheck {
-        let formulas = self.formulas.clone().map(|formulas| -> Arc<dyn ExtraCheck> { formulas });
         self.arguments
             .check(self.model)
             .properties(self.custom)
-            .extra_check(formulas)
+            .extra_check(as_extra_check(&self.formulas))
             .compare_counts(!self.arguments.update_counts)
             .threads(resources.threads)
             .limits(resources.limits)
@@ -366,9 +360,13 @@ impl Run<'_> {
     }
 }
 
+fn as_extra_check(formulas: &Option<Arc<Formulas>>) -> Option<Arc<dyn ExtraCheck>> {
+    formulas.clone().map(|formulas| -> Arc<dyn ExtraCheck> { formulas })
+}
+
 fn exit(verdict: &Verdict, custom: &Properties) -> Exit {
     match verdict {
-        Verdict::Exhausted => invariants::exit(custom),
+        Verdict::Exhausted => Conclusion::of_finished(custom).exit(),
         Verdict::Violated(found) if found.property == EVALUATION => Exit::BadData,
         Verdict::Violated(_) | Verdict::Vacuous | Verdict::CountChanged(_) => Exit::Violated,
         Verdict::Incomplete(_) => Exit::Incomplete,

@@ -168,9 +168,15 @@ impl Finished<'_> {
                     invariants::holds(self.custom, &format!("EXHAUSTED: {holds} in {states}"));
                 let text =
                     if self.arguments.has_ordered_timers() { text + IF_ORDERED } else { text };
-                match self.outcome.calm {
-                    Some(_) => (text + &liveness::assumed(&self.bounds()), colour),
-                    None => (text, colour),
+                let text = match self.outcome.calm {
+                    Some(_) => text + &liveness::assumed(&self.bounds()),
+                    None => text,
+                };
+                match self.warnings().as_slice() {
+                    [] => (text, colour),
+                    warnings => {
+                        (format!("{text}, but {}", warnings.join(", and ")), Colour::Yellow)
+                    }
                 }
             }
             Verdict::Vacuous => {
@@ -495,6 +501,9 @@ impl Finished<'_> {
 
     /// Suggests a check with runs that this one lacks.
     fn after_pass(&self) -> String {
+        if let Some(command) = self.with_subject() {
+            return command;
+        }
         if let Some(line) = self.with_second_leader().or_else(|| self.with_another_crash()) {
             // Only the bounds of a named model have a recorded count.
             return line.without_flag("--update-counts").to_string();

@@ -81,7 +81,7 @@ impl Run<'_> {
     fn search_again(&self, resources: &Resources) -> Searched {
         let check = self.check(resources).stopper(resources.stopper.follow_up());
         let mut printer = ProgressPrinter::new(None);
-        check.run(&mut move |progress| printer.show(progress))
+        check.run_despite_unchecked(&mut move |progress| printer.show(progress))
     }
 }
 

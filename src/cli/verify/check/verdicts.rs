@@ -4,6 +4,7 @@ use crate::cli::shell::text::{count, labelled};
 use crate::cli::verify::invariants;
 use quorate_models::{CheckError, CheckOutcome, Verdict};
 use quorate_specification::custom::{EVALUATION, Properties};
+use quorate_specification::subject_of;
 use serde_json::{Value, json};
 
 /// The verdict on one property.
@@ -50,6 +51,14 @@ impl PropertyVerdict {
                 None
             }
         };
+
+        if let Ok(CheckOutcome { report, .. }) = result
+            && matches!(report.verdict, Verdict::Exhausted)
+            && let Some(subject) = subject_of(property)
+            && !subject.is_met(&report.reached)
+        {
+            hints.push(format!("but {}", subject.absence));
+        }
         PropertyVerdict { property, verdict, why, hints }
     }
 

@@ -1,6 +1,7 @@
 //! The checks that `quorate ci` runs, and their order.
 
 use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::text::labelled;
 use crate::cli::verify::ci::context::{Context, Request};
 use crate::cli::verify::ci::model;
 use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
@@ -59,6 +60,9 @@ const FIRST: &[&str] = &[
     "servers",
 ];
 
+/// The named models that are no jobs. Each needs gigabytes of memory, and minutes of the budget.
+const TOO_LARGE: [&str; 2] = ["pending-write", "pending-crash"];
+
 /// The cheap ones among them that find the most violations of Raft's own rules.
 const SHORT: &[&str] =
     &["small", "pair", "inductive", "inductive-4", "pre-vote-4", "shipped-small", "learners"];
@@ -100,10 +104,17 @@ const LIVENESS: [(&str, u64, &str); 5] = [
     ("live-medium", 5_000, "shipped-medium --convergence down"),
 ];
 
+/// Returns the row of a report that names the models which `ci` never runs.
+pub(crate) fn left_out() -> String {
+    let models = TOO_LARGE.join(" and ");
+    labelled("left out", 10, &format!("the large models {models}; try {QUORATE} check MODEL"))
+}
+
 impl Job {
     /// Returns all checks: those of [`FIRST`], and then the others by increasing cost.
     pub(crate) fn all() -> Vec<Job> {
-        let models = NAMED.iter().map(|named| Job {
+        let models = NAMED.iter().filter(|named| !TOO_LARGE.contains(&named.name));
+        let models = models.map(|named| Job {
             name: named.name,
             cost: model::cost(named),
             work: Work::Model(named),
@@ -136,6 +147,19 @@ impl Job {
     /// Returns whether the check begins in states that no run may reach.
     pub(crate) fn is_inductive(&self) -> bool {
         matches!(self.work, Work::Inductive { .. })
+    }
+
+    /// Returns whether the check evaluates the user's invariants and properties of steps.
+    pub(crate) const fn checks_formulas(&self) -> bool {
+        matches!(
+            self.work,
+            Work::Simulation(_) | Work::Model(_) | Work::Adapted(_) | Work::Liveness(_)
+        )
+    }
+
+    /// Returns whether the check evaluates the user's temporal formulas.
+    pub(crate) const fn checks_temporal_formulas(&self) -> bool {
+        matches!(self.work, Work::Liveness(_))
     }
 
     /// Runs the check for at most this time.

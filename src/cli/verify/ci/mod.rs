@@ -28,6 +28,7 @@ use crate::cli::shell::output_file::{must_be_writable, write};
 use crate::cli::shell::terminal::{note, print, print_unwrapped};
 use crate::cli::shell::text::{count, seconds, shown, use_fixed_width};
 use crate::cli::shell::values;
+use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::end_to_end::{PropertyOption, QUICKEST_BUILD, is_local};
 use crate::cli::verify::invariants::{self, Invariants};
 use crate::cli::verify::memory;
@@ -42,7 +43,7 @@ use std::time::Duration;
 use sweep::{End, Sweep};
 use table::Table;
 
-/// Run every check within a time budget, for pull requests
+/// Run the checks within a time budget, for pull requests
 #[derive(clap::Args)]
 pub(crate) struct CiArguments {
     /// Total time for all checks
@@ -105,16 +106,16 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
     let files = &arguments.invariants;
     let mut custom = if is_end_to_end { files.load_safety()? } else { files.load()? };
     if !is_end_to_end {
-        super::unknown_messages::note_for_refinement(&mut custom);
+        custom.note_refinement();
     }
     invariants::warn_of_unchecked(custom.unchecked());
 
-    let request = Request { threads: arguments.threads, custom, option: files.option() };
+    let mut request = Request { threads: arguments.threads, custom, option: files.option() };
     let budget = Budget::begin(arguments.budget, interrupt::stopper()?);
     let Results { outcomes, exit, remark } = if is_end_to_end {
         judge_edit(&request, &budget, arguments.rounds, line)?
     } else {
-        Results::of(run_all_checks(&request, &budget)?)
+        Results::of(run_all_checks(&mut request, &budget)?)
     };
 
     let violated = outcomes.iter().find(|outcome| outcome.is_violated());
@@ -152,12 +153,13 @@ fn lack_only_time(outcomes: &[Outcome]) -> bool {
 }
 
 /// Runs the checks that the core is still Raft, and prints their results.
-fn run_all_checks(request: &Request, budget: &Budget) -> Result<Vec<Outcome>, Failure> {
+fn run_all_checks(request: &mut Request, budget: &Budget) -> Result<Vec<Outcome>, Failure> {
     let jobs = Job::all();
     let table = Table::begin(jobs.iter().map(|job| job.name.len()).max().unwrap_or(0))?;
     let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
     outcomes.iter().try_for_each(|outcome| table.add(outcome))?;
 
+    let mut passed = Vec::new();
     for job in jobs {
         // After a changed count or a missed goal, a later check may show the bug.
         let outcome = if outcomes.iter().any(Outcome::is_violated) {
@@ -167,6 +169,15 @@ fn run_all_checks(request: &Request, budget: &Budget) -> Result<Vec<Outcome>, Fa
         } else {
             job.run(budget.left(), request, &budget.stopper)
         };
+        table.add(&outcome)?;
+        if outcome.kind == Kind::Passed {
+            passed.push(job);
+        }
+        outcomes.push(outcome);
+    }
+    if !outcomes.iter().any(Outcome::is_violated)
+        && let Some(outcome) = give_up_formulas_that_never_ran(&mut request.custom, &passed)
+    {
         table.add(&outcome)?;
         outcomes.push(outcome);
     }
@@ -178,7 +189,32 @@ fn run_all_checks(request: &Request, budget: &Budget) -> Result<Vec<Outcome>, Fa
     print_details(&outcomes)?;
     let summary = summary(&outcomes) + &invariants::checked_protocol(&request.custom);
     print(&format!("\n{summary} in {}\n", seconds(budget.begun.elapsed())))?;
+    print(&job::left_out())?;
     Ok(outcomes)
+}
+
+/// Lists each formula as unchecked that none of the `passed` jobs evaluates. Returns their outcome.
+fn give_up_formulas_that_never_ran(custom: &mut Properties, passed: &[Job]) -> Option<Outcome> {
+    const WHY: &str = "no check that evaluates it has passed";
+
+    let mut names = Vec::new();
+    if !passed.iter().any(Job::checks_formulas) {
+        names.extend(custom.formulas().map(|formula| formula.name()));
+    }
+    if !passed.iter().any(Job::checks_temporal_formulas) {
+        names.extend(custom.temporal().map(|formula| formula.name()));
+    }
+    if names.is_empty() {
+        return None;
+    }
+
+    for name in &names {
+        custom.give_up(name, WHY);
+    }
+    let details: String = names.iter().map(|name| format!("{name}: {WHY}\n")).collect();
+    // The outcomes of those checks decide whether `--allow-timeout` excuses this.
+    let outcome = Outcome { lacks_time: true, ..Outcome::incomplete(0, details) };
+    Some(Outcome { name: Outcome::UNCHECKED.into(), ..outcome })
 }
 
 /// If one of Raft's own rules is violated, spends a tenth of the budget on whether that harms clients.
@@ -239,7 +275,8 @@ fn judge_edit(
         return Ok(Results { remark: remark.lines(), ..Results::of(outcomes) });
     }
 
-    let is_whole = end == End::Finished && request.custom.unchecked().is_empty();
+    let conclusion = Conclusion::without_violation(end == End::Finished, &request.custom);
+    let is_whole = conclusion == Conclusion::Holds;
     let (verdict, exit) = verdict_of_sweep(rounds, is_whole, &outcomes);
     if exit == Exit::Holds {
         match own_rules::by_runs(budget) {
@@ -384,6 +421,25 @@ mod tests {
     }
 
     #[test]
+    fn a_formula_that_no_passed_check_evaluates_is_unchecked() {
+        let unchecked = |passed: &[&str]| {
+            let text = "Safe == Len(committed) >= 0\nLive == <>[]FALSE";
+            let mut custom = super::Properties::parse(text).expect("formulas");
+            let mut jobs = Job::all();
+            jobs.retain(|job| passed.contains(&job.name));
+            let outcome = super::give_up_formulas_that_never_ran(&mut custom, &jobs);
+
+            // `--allow-timeout` keeps its exit code.
+            let outcomes = Vec::from_iter([Outcome::passed("KEPT", 1)].into_iter().chain(outcome));
+            assert!(lack_only_time(&outcomes));
+            Vec::from_iter(custom.unchecked().iter().map(|(name, _)| name.clone()))
+        };
+        assert_eq!(unchecked(&["inductive", "servers"]), ["Safe", "Live"]);
+        assert_eq!(unchecked(&["small", "simulation"]), ["Live"]);
+        assert_eq!(unchecked(&["live-small"]), [""; 0]);
+    }
+
+    #[test]
     fn run_fails_unless_a_check_has_ended() {
         let outcomes = outcomes();
         let failure = vacuous_run(&outcomes[2..]).expect("incomplete, and not run");
@@ -392,9 +448,12 @@ mod tests {
     }
 
     #[test]
-    fn every_model_runs_and_inductive_checks_come_early() {
+    fn every_model_runs_or_is_named_and_inductive_checks_come_early() {
         let names: Vec<&str> = Job::all().iter().map(|job| job.name).collect();
-        assert!(NAMED.iter().all(|model| names.contains(&model.name)), "{names:?}");
+        for model in NAMED {
+            let is_left_out = super::job::left_out().contains(model.name);
+            assert_ne!(names.contains(&model.name), is_left_out, "{}", model.name);
+        }
         let early: Vec<_> = names.iter().take_while(|name| **name != "smoke").collect();
         assert!(early.contains(&&"inductive") && early.contains(&&"inductive-4"), "{names:?}");
         assert_eq!(names.contains(&"servers"), cfg!(feature = "servers"));

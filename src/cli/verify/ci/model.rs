@@ -95,7 +95,8 @@ pub(super) fn run_within(
         .limits(Limits { time: Some(context.limit), states, memory: memory::default_limit() })
         .begun(context.begun)
         .stopper(context.stopper.clone());
-    check.run(&mut |progress| context.watch(progress.search.counts.distinct))
+    // `ci` has a row of its own for the unchecked properties.
+    check.run_despite_unchecked(&mut |progress| context.watch(progress.search.counts.distinct))
 }
 
 /// Converts the outcome of a search that `command` repeats.

@@ -61,8 +61,9 @@ impl Outcome {
 
     /// Returns the outcome of the properties that no check evaluates, if there are any.
     pub(crate) fn unchecked(custom: &Properties) -> Option<Outcome> {
-        let lines = custom.unchecked().iter().map(|(name, why)| format!("{name}: {why}\n"));
-        let outcome = Outcome::incomplete(0, lines.reduce(|all, line| all + &line)?);
+        let unchecked = custom.must_all_be_checked().err()?;
+        let lines = unchecked.properties.iter().map(|(name, why)| format!("{name}: {why}\n"));
+        let outcome = Outcome::incomplete(0, lines.collect::<String>());
         Some(Outcome { name: Outcome::UNCHECKED.into(), ..outcome })
     }
 

@@ -3,10 +3,10 @@
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, wrapped};
+use crate::cli::verify::conclusion::UNKNOWN_MESSAGES;
 use crate::cli::verify::coverage;
 use crate::cli::verify::inductive::arguments::InductiveArguments;
 use crate::cli::verify::properties::violation;
-use crate::cli::verify::unknown_messages;
 use quorate_cluster::CollectMap;
 use quorate_core::AbstractAction;
 use quorate_models::inductive::{
@@ -100,7 +100,7 @@ impl Finished<'_> {
             (Verdict::Violated | Verdict::Incomplete, _) => {
                 ("INCOMPLETE: stopped by an interrupt; no violation so far", Colour::Yellow)
             }
-            (Verdict::UnknownParts, _) => (unknown_messages::VERDICT, Colour::Yellow),
+            (Verdict::UnknownParts, _) => (UNKNOWN_MESSAGES, Colour::Yellow),
             (Verdict::Vacuous, _) => {
                 ("VACUOUS: no generated state satisfies the invariant", Colour::Red)
             }

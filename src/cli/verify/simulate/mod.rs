@@ -11,7 +11,6 @@ use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
-use crate::cli::verify::unknown_messages;
 use crate::cli::verify::{coverage, explore, formulas, invariants};
 use arguments::SimulateArguments;
 use quorate_models::simulation::{Checks, Settings, SimulationResult, simulate_with_settings};
@@ -27,10 +26,10 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     let mut custom = arguments.invariants.load_for_simulation()?;
     if arguments.refines() {
-        unknown_messages::note_for_refinement(&mut custom);
+        custom.note_refinement();
     }
     if arguments.formulas {
-        unknown_messages::note_for_formulas(&mut custom);
+        custom.note_formulas(quorate_proofs::evaluate::unknown_messages());
     }
     let custom = &custom;
     invariants::warn_of_unchecked(custom.unchecked());
@@ -74,11 +73,7 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
         Format::Human => print(&finished.text())?,
         Format::Json => print_json(&finished.json())?,
     };
-    Ok(match (&finished.outcome.failure, is_complete) {
-        (Some(_), _) => Exit::Violated,
-        (None, true) => invariants::exit(custom),
-        (None, false) => Exit::Incomplete,
-    })
+    Ok(finished.conclusion().exit())
 }
 
 /// Runs one episode or all of them. Also returns whether all of them passed.

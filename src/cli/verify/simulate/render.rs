@@ -4,6 +4,7 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, wrapped};
+use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::simulate::arguments::SimulateArguments;
 use crate::cli::verify::simulate::minimise::{found_in_words, readable_diagram};
 use crate::cli::verify::stale_read::Harm;
@@ -57,6 +58,13 @@ fn faults_in_words(faults: Faults) -> String {
 }
 
 impl Finished<'_> {
+    pub(crate) fn conclusion(&self) -> Conclusion {
+        match self.outcome.failure {
+            Some(_) => Conclusion::Violated,
+            None => Conclusion::without_violation(self.is_complete, self.custom),
+        }
+    }
+
     /// Returns the report as text.
     pub(crate) fn text(&self) -> String {
         let mut out = String::new();
@@ -212,11 +220,7 @@ impl Finished<'_> {
         let object = |counted: Counted| -> Map<String, Value> {
             counted.into_iter().map(|(name, count)| (name.to_owned(), json!(count))).collect_map()
         };
-        let verdict = match (&self.outcome.failure, self.is_complete) {
-            (Some(_), _) => "violated",
-            (None, true) if self.custom.unchecked().is_empty() => "simulated",
-            (None, _) => "incomplete",
-        };
+        let verdict = self.conclusion().word("simulated");
         let violation = self.outcome.failure.as_ref().zip(self.minimal.as_ref());
         let violation = violation.map(|(failure, minimal)| {
             let script = minimal.failure.script_with(self.custom);

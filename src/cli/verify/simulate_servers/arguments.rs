@@ -3,6 +3,7 @@
 use crate::cli::shell::values::{self, Format, number, one_of};
 use crate::cli::verify::simulate_servers::numbers::{self, Numbers};
 use quorate_simulation::{Choices, ChosenChanges, Goal};
+use quorate_specification::custom::Properties;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -67,9 +68,13 @@ pub(crate) struct SimulateServersArguments {
 }
 
 impl SimulateServersArguments {
-    /// Describes the messages of an edited core that the audit does not know, unless it is off.
-    pub(crate) fn unknown_messages(&self) -> Option<String> {
-        if self.audit == Some(false) { None } else { quorate_specification::unknown_messages() }
+    /// Lists the refinement as unchecked, if the audit runs and does not know some message.
+    pub(crate) fn promised_properties(&self) -> Properties {
+        let mut promised = Properties::default();
+        if self.audit != Some(false) {
+            promised.note_refinement();
+        }
+        promised
     }
 
     /// Returns the end of the series of runs.

@@ -14,6 +14,7 @@ use crate::cli::shell::interrupt;
 use crate::cli::shell::output_file::{is_stream, must_be_writable, write};
 use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::values::Format;
+use crate::cli::verify::conclusion::Conclusion;
 use arguments::SimulateServersArguments;
 use quorate_simulation::{Total, run_series_with_coverage};
 use render::Finished;
@@ -80,17 +81,17 @@ pub(crate) fn run(
         };
         write(file, &failure.outcome.scenario.clone().or_else(audited).unwrap_or_default())?;
     }
-    let is_complete =
-        total.undecided == 0 && goal.is_reached(&total) && arguments.unknown_messages().is_none();
+    let is_finished = total.undecided == 0 && goal.is_reached(&total);
+    let conclusion = match failure {
+        Some(_) => Conclusion::Violated,
+        None => Conclusion::without_violation(is_finished, &arguments.promised_properties()),
+    };
+    let is_complete = conclusion == Conclusion::Holds;
     let finished =
         Finished { arguments, line, begin, total, coverage, failure, elapsed, is_complete };
     match arguments.format {
         Format::Human => print(&finished.text())?,
         Format::Json => print_json(&finished.json())?,
     }
-    Ok(match (&finished.failure, is_complete) {
-        (Some(_), _) => Exit::Violated,
-        (None, true) => Exit::Holds,
-        (None, false) => Exit::Incomplete,
-    })
+    Ok(conclusion.exit())
 }

@@ -5,11 +5,11 @@ use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::is_stream;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{labelled, seconds, wrapped};
+use crate::cli::verify::conclusion::UNKNOWN_MESSAGES;
 use crate::cli::verify::simulate_servers::arguments::SimulateServersArguments;
 use crate::cli::verify::simulate_servers::events;
 use crate::cli::verify::simulate_servers::numbers::list;
 use crate::cli::verify::simulate_servers::progress::{happened, replaced, simulated};
-use crate::cli::verify::unknown_messages;
 use quorate_simulation::{ALL_CHECKS, Coverage, Failure, Goal, Plan, Total};
 use serde_json::{Value, json};
 use std::fmt::Write;
@@ -67,7 +67,8 @@ impl Finished<'_> {
                 out.push_str(&line("", &format!("{}: {event}", simulated(at))));
             }
         } else {
-            let unknown = self.arguments.unknown_messages();
+            let promised = self.arguments.promised_properties();
+            let unknown = promised.unchecked().first();
             let undecided = self.total.undecided;
             let (verdict, colour) = match self.is_complete {
                 true => ("SIMULATED: every check holds in all runs".into(), Colour::Green),
@@ -78,14 +79,14 @@ impl Finished<'_> {
                     ),
                     Colour::Yellow,
                 ),
-                false if unknown.is_some() => (unknown_messages::VERDICT.into(), Colour::Yellow),
+                false if unknown.is_some() => (UNKNOWN_MESSAGES.into(), Colour::Yellow),
                 false => (
                     "INCOMPLETE: stopped before the end; no violation so far".into(),
                     Colour::Yellow,
                 ),
             };
             out.push_str(&coloured(&wrapped(&verdict, 2), colour));
-            out.extend(unknown.map(|why| line("unchecked", &why)));
+            out.extend(unknown.map(|(_, why)| line("unchecked", why)));
         }
         out.push_str(&line("simulated", &happened(&self.total)));
         if self.total.replacements > 0 {

@@ -1,0 +1,137 @@
+//! Warns of a pass that could not have failed, or that covers less than the user's bounds suggest.
+//!
+//! A warning changes neither the first word of the verdict nor the exit code. A named model gets
+//! none: its goals are required, and `not_seen` lists what it leaves out.
+
+use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::text::count;
+use crate::cli::verify::check::finished::Finished;
+use quorate_cluster::ActionKind;
+use quorate_models::{BOUNDS, Bounds, NAMED, Report, Verdict};
+use quorate_specification::properties::END_TO_END;
+use quorate_specification::{Subject, subject_of};
+
+impl Finished<'_> {
+    /// Returns the warnings of a complete search, each as a clause that can follow "but".
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let report = &self.outcome.report;
+        if !matches!(report.verdict, Verdict::Exhausted) {
+            return Vec::new();
+        }
+
+        let mut warnings = Vec::new();
+        if let Some(subject) = self.missing_subject() {
+            warnings.push(subject.absence.to_owned());
+        }
+        // Without a leader, most bounds go unused for that one reason.
+        if !Subject::LEADER.is_met(&report.reached) {
+            return warnings;
+        }
+
+        let bounds = self.bounds();
+        for bound in BOUNDS {
+            let is_users_own = bound.show(&bounds) != bound.show(&self.model.bounds);
+            if is_users_own && let Some(why) = why_unusable(bound.flag, &bounds, report) {
+                warnings.push(why);
+            }
+        }
+        warnings
+    }
+
+    /// Returns the subject of the check, if the search has never met it.
+    fn missing_subject(&self) -> Option<Subject> {
+        let subject = match self.arguments.property {
+            None | Some(END_TO_END) => Subject::LEADER,
+            // The runs of a temporal formula continue beyond the bounds.
+            Some(name) if self.custom.temporal().any(|formula| formula.name() == name) => {
+                return None;
+            }
+            Some(name) if self.custom.contains(name) => Subject::LEADER,
+            Some(name) => subject_of(name)?,
+        };
+        (!subject.is_met(&self.outcome.report.reached)).then_some(subject)
+    }
+
+    /// Returns a check in which the selected built-in property meets the subject that this one lacks.
+    pub(super) fn with_subject(&self) -> Option<String> {
+        let property = self.arguments.property?;
+        let subject = self.missing_subject().filter(|_| subject_of(property).is_some())?;
+        Some(format!("{QUORATE} check {} --property {property}", smallest_model_with(subject)?))
+    }
+}
+
+/// Returns the name of the smallest model that must reach a subject.
+fn smallest_model_with(subject: Subject) -> Option<&'static str> {
+    let models = NAMED.iter().filter(|model| subject.is_met(model.required));
+    models.min_by_key(|model| model.recorded_by_default()).map(|model| model.name)
+}
+
+/// Returns why no run can use up the bound with this flag, if that is certain.
+fn why_unusable(flag: &str, bounds: &Bounds, report: &Report) -> Option<String> {
+    let terms = greatest_term(bounds);
+    // The log of each leader also has its no-op.
+    let room = terms * (bounds.max_log - 1);
+    // A joint change takes two entries.
+    let entries = terms + bounds.commands + 2 * bounds.changes;
+    let never = |kind: ActionKind| report.fired[kind as usize] == 0;
+    let counted = |number: u64, noun| count(number as usize, noun);
+
+    Some(match flag {
+        "voters" if bounds.voters > bounds.servers => {
+            format!("there are only {}", counted(bounds.servers.into(), "server"))
+        }
+        "max-term" if bounds.max_term > terms => {
+            format!("the elections reach only term {terms}")
+        }
+        "max-log" if bounds.max_log > entries => format!("no log grows beyond index {entries}"),
+        "commands" if bounds.commands > room => {
+            format!("the logs have room for only {}", counted(room, "command"))
+        }
+        "changes" if bounds.changes > room => {
+            format!("the logs have room for only {}", counted(room, "change"))
+        }
+        "requested-changes" if bounds.changes == 0 => "no change is requested".to_owned(),
+        "transfers" if bounds.transfers > 0 && !Subject::SECOND_LEADER.is_met(&report.reached) => {
+            "no transfer led to a second leader".to_owned()
+        }
+        "duplicates" if bounds.duplicates > 0 && never(ActionKind::Deliver) => {
+            "there is no message to duplicate".to_owned()
+        }
+        "heartbeats" if bounds.heartbeats > 0 && never(ActionKind::Deliver) => {
+            "there is no follower for a heartbeat".to_owned()
+        }
+        _ => return None,
+    })
+}
+
+/// Returns a term that no server exceeds within the bounds.
+fn greatest_term(bounds: &Bounds) -> u64 {
+    // A request for a pre-vote can make its receiver stand, without an election of the budget.
+    if bounds.pre_vote {
+        return bounds.max_term;
+    }
+    // A transfer starts an election, and so does a leader that removes itself.
+    let elections = bounds.elections.saturating_add(bounds.transfers + bounds.changes);
+    bounds.max_term.min(elections)
+}
+
+#[test]
+fn a_named_model_meets_the_subject_of_each_property() {
+    for property in quorate_models::property_names() {
+        if let Some(subject) = subject_of(property) {
+            assert!(smallest_model_with(subject).is_some(), "{property}");
+        }
+    }
+}
+
+#[test]
+fn each_named_model_must_elect_a_leader() {
+    // Each of these goals needs a leader, so the model gets no warning.
+    let needs_leader = |goal: &&str| {
+        let goal = quorate_specification::reachability::find(goal).expect("a goal");
+        goal.name.contains("leader") || goal.chapter != "elections"
+    };
+    for model in NAMED {
+        assert!(model.required.iter().any(needs_leader), "{}", model.name);
+    }
+}
