@@ -393,6 +393,43 @@ fn an_info_line_has_a_late_argument_but_no_error_is_one() {
     }
 }
 
+#[test]
+fn only_the_doubtful_part_of_a_history_is_refused() {
+    let mut session = Session::new("history_late_doubts");
+    // Each step is a function, its argument, the type of its completion, and the value there.
+    let mut code = |steps: &str, options: &str| {
+        let mut history = String::new();
+        for (process, step) in steps.split("; ").enumerate() {
+            let [function, argument, phase, value] = step.split(' ').collect::<Vec<_>>()[..] else {
+                panic!("{step}")
+            };
+            history += &format!("{process} invoke {function} {argument}\n");
+            history += &format!("{process} {phase} {function} {value}\n");
+        }
+        session.write("history", edn(&history));
+        session.run(&format!("history history {options}")).code.expect("an exit code")
+    };
+
+    let lost = "read nil ok nil";
+    for (expected, steps) in [
+        // These clients write nil, and log errors.
+        (0, format!("write :a ok :a; write nil info :timed-out; {lost}")),
+        (0, format!("write 1 ok 1; write nil info false; {lost}")),
+        (0, format!("cas [nil,1] ok [nil,1]; cas [1,nil] info [1,:timed-out]; {lost}")),
+        (0, format!("write nil ok 1; cas [1,2] ok [1,2]; cas [2,nil] info [2,nil]; {lost}")),
+        // An error or a late argument.
+        (65, format!(r#"write "a" ok "a"; write nil info "timeout"; {lost}"#)),
+        (0, "write 1 ok 1; write nil info 2; read nil ok 2".into()),
+        // A failure shows that the client logs late.
+        (65, format!("write 1 ok 1; cas [1,nil] fail [1,3]; cas [1,nil] info [1,nil]; {lost}")),
+        // No later update explains an earlier read.
+        (1, "write nil ok 1; write nil ok 2; read nil ok 1; write nil info nil".into()),
+    ] {
+        assert_eq!(code(&steps, ""), expected, "{steps}");
+    }
+    assert_eq!(code(&format!("write nil info 2; {lost}"), "--initial 0"), 65);
+}
+
 /// Returns a random history, and the same one from clients that log their arguments late.
 fn whole_and_late_history(random: &mut fastrand::Rng) -> (String, String) {
     // A first success shows that the clients log late.

@@ -10,34 +10,33 @@
 
 use super::completions::{Update, is_nil_or_status, updates};
 use super::edn::Edn;
-use super::notation::{Event, LineError};
+use super::notation::{Argument, Event, LineError};
 use super::operations::{Keys, Kind, key_and_value, must_be_same_key, pair, place_of_keys};
 use std::collections::BTreeSet;
-use std::mem::discriminant;
 
-/// What becomes of an invocation.
-enum Edit {
-    /// It gets the value of the event with this index.
-    Fill(usize),
-    /// Its argument is unknown.
-    LeaveOut,
+/// The argument of an invocation, which stands in the event `source` unless it is missing.
+struct Edit {
+    invocation: usize,
+    source: usize,
+    argument: Argument,
+}
+
+impl Edit {
+    const fn missing(invocation: usize) -> Edit {
+        Edit { invocation, source: invocation, argument: Argument::Missing }
+    }
 }
 
 /// Completes each invocation whose argument is late, or marks it as lacking one.
 pub(super) fn fill(events: &mut [Event<'_>], kind: Option<Kind>) -> Result<(), LineError> {
     let history = History::new(events, kind);
     let mut edits = history.edits_of_successes()?;
-    let has_late_client = !edits.is_empty();
-    edits.extend(history.edits_of_others(has_late_client));
+    edits.extend(history.edits_of_others());
 
-    for (invocation, edit) in edits {
-        match edit {
-            Edit::Fill(completion) => {
-                events[invocation].value = events[completion].value.clone();
-                events[invocation].may_be_cut = events[completion].may_be_cut;
-            }
-            Edit::LeaveOut => events[invocation].lacks_argument = true,
-        }
+    for Edit { invocation, source, argument } in edits {
+        events[invocation].value = events[source].value.clone();
+        events[invocation].may_be_cut = events[source].may_be_cut;
+        events[invocation].argument = argument;
     }
     Ok(())
 }
@@ -46,6 +45,7 @@ pub(super) fn fill(events: &mut [Event<'_>], kind: Option<Kind>) -> Result<(), L
 struct History<'a, 'text> {
     events: &'a [Event<'text>],
     place: Keys,
+    /// Those of the functions whose `ok` lines have no results.
     updates: Vec<Update>,
 }
 
@@ -58,7 +58,13 @@ impl<'a, 'text> History<'a, 'text> {
             let has_key = matches!(key_and_value(invocation, place), Ok((Some(_), _)));
             has_key && invocation.function != "delete"
         });
-        History { events, place, updates }
+
+        let mut history = History { events, place, updates };
+        let with_results = history.functions_with_results();
+        history
+            .updates
+            .retain(|update| !with_results.contains(&*events[update.invocation].function));
+        history
     }
 
     /// Returns the value of an event without its key. A missing one is nil.
@@ -110,13 +116,10 @@ impl<'a, 'text> History<'a, 'text> {
     }
 
     /// Returns the edits of the successful updates whose argument stands only on the `ok` line.
-    fn edits_of_successes(&self) -> Result<Vec<(usize, Edit)>, LineError> {
-        let with_results = self.functions_with_results();
+    fn edits_of_successes(&self) -> Result<Vec<Edit>, LineError> {
         let mut edits = Vec::new();
         for (invocation, completion) in self.ending_in("ok") {
-            if with_results.contains(self.function(invocation))
-                || !self.fills(invocation, completion)
-            {
+            if !self.fills(invocation, completion) {
                 continue;
             }
             self.must_keep_key(invocation, completion)?;
@@ -131,31 +134,37 @@ impl<'a, 'text> History<'a, 'text> {
                 );
                 return Err(LineError { line: self.events[completion].line, reason });
             }
-            edits.push((invocation, Edit::Fill(completion)));
+            edits.push(Edit { invocation, source: completion, argument: Argument::Logged });
         }
         Ok(edits)
     }
 
     /// Returns the edits of the updates without an `ok` line.
-    fn edits_of_others(&self, has_late_client: bool) -> Vec<(usize, Edit)> {
-        let with_results = self.functions_with_results();
-        let on_info_lines = self.arguments_on_info_lines(&with_results);
-        let has_late_client = has_late_client || !on_info_lines.is_empty();
+    fn edits_of_others(&self) -> Vec<Edit> {
+        let filled = self.ending_in("ok").filter(|(first, last)| self.fills(*first, *last));
+        let proved_late = BTreeSet::from_iter(filled.map(|(first, _)| self.function(first)));
+        let on_info_lines = self.lines_with_arguments("info");
+        let late = self.late_functions(&proved_late);
 
         let mut edits = Vec::new();
         for &Update { invocation, completion } in &self.updates {
-            let is_success = completion.is_some_and(|last| self.events[last].phase == "ok");
-            if is_success || with_results.contains(self.function(invocation)) {
+            if completion.is_some_and(|last| self.events[last].phase == "ok") {
                 continue;
             }
 
-            let argument = self.value(invocation);
+            let function = self.function(invocation);
             match completion.filter(|completion| on_info_lines.contains(completion)) {
                 // As on an `ok` line, the two readings of this OLD cannot be told apart.
-                Some(_) if has_only_old_nil(argument) => edits.push((invocation, Edit::LeaveOut)),
-                Some(completion) => edits.push((invocation, Edit::Fill(completion))),
-                None if has_late_client && self.may_be_late(invocation) => {
-                    edits.push((invocation, Edit::LeaveOut));
+                Some(_) if has_only_old_nil(self.value(invocation)) => {
+                    edits.push(Edit::missing(invocation));
+                }
+                Some(source) => {
+                    let is_proved = proved_late.contains(function);
+                    let argument = if is_proved { Argument::Logged } else { Argument::Guessed };
+                    edits.push(Edit { invocation, source, argument });
+                }
+                None if late.contains(function) && self.lacks_written_value(invocation) => {
+                    edits.push(Edit::missing(invocation));
                 }
                 None => {}
             }
@@ -163,47 +172,66 @@ impl<'a, 'text> History<'a, 'text> {
         edits
     }
 
-    /// Returns whether an invocation lacks the value that it writes.
-    fn may_be_late(&self, invocation: usize) -> bool {
-        let argument = self.value(invocation);
-        let lacks_new = matches!(pair(argument), Some((_, Edn::Nil)));
-        *argument == Edn::Nil || (self.function(invocation) == "cas" && lacks_new)
+    /// Returns the functions whose nil is no write of nil, given those for which `ok` lines prove it.
+    fn late_functions(&self, proved: &BTreeSet<&'a str>) -> BTreeSet<&'a str> {
+        let mut late = proved.clone();
+        for phase in ["info", "fail"] {
+            late.extend(
+                self.lines_with_arguments(phase).into_iter().map(|line| self.function(line)),
+            );
+        }
+
+        // A function that shows nothing by itself, because all its calls lack their values, is late
+        // if anything in the history hints at that.
+        let has_hint =
+            !late.is_empty() || self.ending_in("info").any(|(first, last)| self.fills(first, last));
+        if has_hint {
+            let invocations = || self.updates.iter().map(|update| update.invocation);
+            let whole = invocations().filter(|first| !self.lacks_written_value(*first));
+            let early = BTreeSet::from_iter(whole.map(|first| self.function(first)));
+            late.extend(
+                invocations().map(|first| self.function(first)).filter(|f| !early.contains(f)),
+            );
+        }
+        late
     }
 
-    /// Returns the indices of the `info` lines that have the argument of their invocation.
-    ///
-    /// Many clients log an error there, such as `:timed-out`. So the value must have the type of a
-    /// known argument or result, and no `info` line may have such a value in place of its argument.
-    fn arguments_on_info_lines(&self, with_results: &BTreeSet<&str>) -> BTreeSet<usize> {
-        let mut types = Vec::new();
-        for (index, event) in self.events.iter().enumerate() {
-            let value = self.value(index);
-            if matches!(&*event.phase, "invoke" | "ok") && !is_nil_or_status(value) {
-                let parts = pair(value).filter(|_| event.function == "cas");
-                for part in parts.map_or(vec![value], |(old, new)| vec![old, new]) {
-                    if *part != Edn::Nil && !types.contains(&discriminant(part)) {
-                        types.push(discriminant(part));
-                    }
-                }
-            }
-        }
-        let has_fitting_type = |completion: usize| {
-            let value = self.value(completion);
-            match self.function(completion) {
-                "cas" => pair(value).is_some(),
-                _ => types.contains(&discriminant(value)),
-            }
-        };
+    /// Returns whether an invocation has nil for the value that it writes.
+    fn lacks_written_value(&self, invocation: usize) -> bool {
+        self.parts(invocation).last() == Some(&&Edn::Nil)
+    }
 
-        let fitting = Vec::from_iter(self.ending_in("info").filter(|one| has_fitting_type(one.1)));
-        let errors = fitting.iter().filter(|(first, last)| self.contradicts(*first, *last));
+    /// Returns the value of an event, or OLD and NEW if it is the pair of a `cas`.
+    fn parts(&self, event: usize) -> Vec<&'a Edn<'a>> {
+        let value = self.value(event);
+        match pair(value) {
+            Some((old, new)) if self.function(event) == "cas" => vec![old, new],
+            _ => vec![value],
+        }
+    }
+
+    /// Returns the indices of the `info` or `fail` lines that have the argument of their invocation.
+    ///
+    /// Many clients log an error there, such as `:timed-out`. So the value must look like a known
+    /// argument or result, and no such line may have a value of that look in place of its argument.
+    fn lines_with_arguments(&self, phase: &'static str) -> BTreeSet<usize> {
+        let is_known = |index: &usize| matches!(&*self.events[*index].phase, "invoke" | "ok");
+        let known = (0..self.events.len()).filter(is_known).flat_map(|index| self.parts(index));
+        let looks: BTreeSet<Look<'_>> = known.map(Look::of).collect();
+        let is_plausible = |line: usize| {
+            let is_whole = self.function(line) != "cas" || pair(self.value(line)).is_some();
+            let fits = |part: &&Edn<'_>| **part == Edn::Nil || looks.contains(&Look::of(part));
+            is_whole && *self.value(line) != Edn::Nil && self.parts(line).iter().all(fits)
+        };
+        let plausible =
+            Vec::from_iter(self.ending_in(phase).filter(|(_, last)| is_plausible(*last)));
+
+        let errors = plausible.iter().filter(|(first, last)| self.contradicts(*first, *last));
         let with_errors = BTreeSet::from_iter(errors.map(|(first, _)| self.function(*first)));
 
         let mut lines = BTreeSet::new();
-        for (invocation, completion) in fitting {
-            let function = self.function(invocation);
-            if !with_results.contains(function)
-                && !with_errors.contains(function)
+        for (invocation, completion) in plausible {
+            if !with_errors.contains(self.function(invocation))
                 && self.fills(invocation, completion)
                 && self.must_keep_key(invocation, completion).is_ok()
             {
@@ -211,6 +239,27 @@ impl<'a, 'text> History<'a, 'text> {
             }
         }
         lines
+    }
+}
+
+/// What the arguments of one client have in common, unlike its errors.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Look<'a> {
+    Text,
+    Number,
+    Collection,
+    /// Errors are often keywords or Booleans, so such a value resembles only itself.
+    Word(&'a Edn<'a>),
+}
+
+impl<'a> Look<'a> {
+    fn of(value: &'a Edn<'a>) -> Look<'a> {
+        match value {
+            Edn::Str(_) => Look::Text,
+            Edn::Atom(text) if text.contains(|c: char| c.is_ascii_digit()) => Look::Number,
+            Edn::List(_) | Edn::Set(_) | Edn::Map(_) | Edn::Tagged(..) => Look::Collection,
+            Edn::Nil | Edn::Key(_) | Edn::Atom(_) => Look::Word(value),
+        }
     }
 }
 

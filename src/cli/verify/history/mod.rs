@@ -25,7 +25,7 @@ use operations::{Kind, Operations, must_be_registers};
 use quorate_linearizability::BUDGET;
 use register::Value;
 use report::Report;
-use search::Outcome;
+use search::{Outcome, Refuted};
 use std::path::PathBuf;
 use std::time::Instant;
 
@@ -94,12 +94,8 @@ pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Ex
         let whole = if last.may_be_cut { earlier } else { &events };
         must_be_registers(whole, *object, &operations.initial).map_err(refused)?;
     }
-    if let Outcome::Refuted(refuted) = &outcome
-        && let Some(&line) = operations.left_out.get(refuted.key)
-    {
-        let reason = "an update without its argument, on which the verdict depends; expected the \
-                      argument here or on an info line, so let the client log it";
-        return Err(refused(LineError { line, reason: reason.into() }));
+    if let Outcome::Refuted(refuted) = &outcome {
+        must_be_certain(refuted, &operations).map_err(refused)?;
     }
     let elapsed = begun.elapsed();
     let report = Report { operations: &operations, outcome, budget: *budget, elapsed };
@@ -108,4 +104,15 @@ pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Ex
         Format::Json => print_json(&report.json())?,
     }
     Ok(report.verdict().1)
+}
+
+/// Refuses a violation that the unknown argument of an earlier update could explain.
+fn must_be_certain(refuted: &Refuted<'_>, operations: &Operations) -> Result<(), LineError> {
+    let Some(&line) = operations.doubts.get(refuted.key) else { return Ok(()) };
+    if refuted.unexplained.completed.is_some_and(|completed| completed.line < line) {
+        return Ok(());
+    }
+    let reason = "an update without its argument, on which the verdict depends; expected the argument \
+                  in the invocation, so let the client log it there; for a write of nil, use delete";
+    Err(LineError { line, reason: reason.into() })
 }

@@ -20,8 +20,18 @@ pub(super) struct Event<'a> {
     pub(super) time: Option<i64>,
     /// Whether the file ends where the value could continue.
     pub(super) may_be_cut: bool,
-    /// Whether this is an invocation whose argument the client has never logged.
-    pub(super) lacks_argument: bool,
+    /// How far the value can be trusted, if this is an invocation.
+    pub(super) argument: Argument,
+}
+
+/// What a history shows of the argument of an invocation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Argument {
+    Logged,
+    /// It is the value of the `info` line, which could also be an error.
+    Guessed,
+    /// The client has never logged it.
+    Missing,
 }
 
 /// An invalid line.
@@ -181,7 +191,7 @@ fn event<'a>(line: usize, map: &Edn<'a>) -> Result<Event<'a>, String> {
         value: field("value").cloned(),
         time: if let Some(Edn::Atom(time)) = field("time") { time.parse().ok() } else { None },
         may_be_cut: false,
-        lacks_argument: false,
+        argument: Argument::Logged,
     })
 }
 
@@ -231,7 +241,7 @@ fn log_lines(text: &str) -> Result<Vec<Event<'_>>, LineError> {
             value,
             time: None,
             may_be_cut,
-            lacks_argument: false,
+            argument: Argument::Logged,
         });
     }
     Ok(events)

@@ -5,7 +5,7 @@
 //! effect at any later time, or never.
 
 use super::edn::Edn;
-use super::notation::{Event, LineError};
+use super::notation::{Argument, Event, LineError};
 use super::register::{Function, Operation, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,8 +32,8 @@ pub(super) struct Operations {
     pub(super) failed: usize,
     /// The first line with an earlier `time` than the event before it.
     pub(super) out_of_order: Option<usize>,
-    /// For some keys, the line of an update that may have taken effect, but has no known argument.
-    pub(super) left_out: BTreeMap<Value, usize>,
+    /// For some keys, the first line of an update with an unknown outcome and no certain argument.
+    pub(super) doubts: BTreeMap<Value, usize>,
 }
 
 /// The place of the key in an event.
@@ -69,7 +69,7 @@ impl Operations {
             succeeded: 0,
             failed: 0,
             out_of_order: events.windows(2).find(goes_back).map(|pair| pair[1].line),
-            left_out: BTreeMap::new(),
+            doubts: BTreeMap::new(),
         };
         let mut open = BTreeMap::new();
         for (time, event) in (1..).zip(events) {
@@ -122,10 +122,10 @@ impl Operations {
             ("invoke", None) => {
                 let (key, value) = key_and_value(event, place)?;
                 let key = key.ok_or("no key; expected the field key in each invocation")?;
-                let function = match event.lacks_argument {
+                let function = match event.argument {
                     // A read without a result has no effect.
-                    true => Function::Read(Value::Nil),
-                    false => function(event, value)?,
+                    Argument::Missing => Function::Read(Value::Nil),
+                    Argument::Logged | Argument::Guessed => function(event, value)?,
                 };
                 let operation = Operation::new(process, function, time, *line);
                 open.insert(process, Open { invocation: event, key, operation });
@@ -162,8 +162,9 @@ impl Operations {
 
     /// Adds an operation, unless it is a read without a result.
     fn add(&mut self, Open { invocation, key, operation }: Open<'_>) {
-        if invocation.lacks_argument {
-            self.left_out.entry(key.clone()).or_insert(invocation.line);
+        if invocation.argument != Argument::Logged {
+            let first = self.doubts.entry(key.clone()).or_insert(invocation.line);
+            *first = invocation.line.min(*first);
         }
         if operation.completed.is_some() || !matches!(operation.function, Function::Read(_)) {
             self.keys.entry(key).or_default().push(operation);
