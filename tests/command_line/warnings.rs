@@ -70,6 +70,8 @@ fn without_a_property_only_a_missing_leader_or_an_unusable_bound_warns() {
         ("--max-log 3", Some("no log grows beyond index 1")),
         ("--changes 1", None),
         ("--changes 1 --max-log 1", Some("the logs have room for only 0 changes")),
+        ("--commands 1 --max-log 1", Some("the logs have room for only 0 commands")),
+        ("--changes 1 --servers 1", Some("there is no other server to add")),
         ("--requested-changes joint", Some("no change is requested")),
         ("--voters 3", Some("there are only 2 servers")),
         ("--heartbeats 1 --duplicates 1", None),

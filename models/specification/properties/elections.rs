@@ -55,7 +55,7 @@ impl Property for VoteOnce {
         a vote that is sent before it is durable, by a term that is durable without its vote, by \
         a vote that ignores `voted_for`, and by a restart with an empty disk";
     const FILE: &'static str = FILE;
-    const SUBJECT: Option<Subject> = Some(Subject::LEADER);
+    const SUBJECT: Option<Subject> = Some(Subject::RIVALS);
     const CLAUSE: Option<Clause> = Some(Clause::Votes(votes_are_for_one));
     const CHECKS: &'static [Check] = &[Check::clause::<Self>(), Check::Server(votes_are_kept)];
 }

@@ -28,12 +28,11 @@ impl Finished<'_> {
             return warnings;
         }
 
+        // Options that only repeat the bounds of the model leave it a named one.
         let bounds = self.bounds();
-        for bound in BOUNDS {
-            let is_users_own = bound.show(&bounds) != bound.show(&self.model.bounds);
-            if is_users_own && let Some(why) = why_unusable(bound.flag, &bounds, report) {
-                warnings.push(why);
-            }
+        if self.arguments.changes.apply(self.model.bounds) != self.model.bounds {
+            let given = BOUNDS.iter().filter(|bound| self.arguments.changes.has(bound.flag));
+            warnings.extend(given.filter_map(|bound| why_unusable(bound.flag, &bounds, report)));
         }
         warnings
     }
@@ -56,6 +55,11 @@ impl Finished<'_> {
     pub(super) fn with_subject(&self) -> Option<String> {
         let property = self.arguments.property?;
         let subject = self.missing_subject().filter(|_| subject_of(property).is_some())?;
+        if subject == Subject::LEADER {
+            // The property may need the other options, such as `--refinement yes`.
+            return (self.bounds().elections == 0)
+                .then(|| self.line.with("--elections", "1").to_string());
+        }
         Some(format!("{QUORATE} check {} --property {property}", smallest_model_with(subject)?))
     }
 }
@@ -63,7 +67,9 @@ impl Finished<'_> {
 /// Returns the name of the smallest model that must reach a subject.
 fn smallest_model_with(subject: Subject) -> Option<&'static str> {
     let models = NAMED.iter().filter(|model| subject.is_met(model.required));
-    models.min_by_key(|model| model.recorded_by_default()).map(|model| model.name)
+    models
+        .min_by_key(|model| model.recorded_by_default().unwrap_or(u64::MAX))
+        .map(|model| model.name)
 }
 
 /// Returns why no run can use up the bound with this flag, if that is certain.
@@ -86,6 +92,9 @@ fn why_unusable(flag: &str, bounds: &Bounds, report: &Report) -> Option<String> 
         "max-log" if bounds.max_log > entries => format!("no log grows beyond index {entries}"),
         "commands" if bounds.commands > room => {
             format!("the logs have room for only {}", counted(room, "command"))
+        }
+        "changes" if bounds.changes > 0 && bounds.servers == 1 => {
+            "there is no other server to add".to_owned()
         }
         "changes" if bounds.changes > room => {
             format!("the logs have room for only {}", counted(room, "change"))
