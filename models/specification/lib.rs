@@ -27,6 +27,8 @@ pub mod properties;
 pub mod reachability;
 pub mod recovery;
 mod refinement;
+#[doc(hidden)]
+pub mod rules;
 mod scenario;
 mod subject;
 mod transition;

@@ -22,6 +22,7 @@ use crate::step::Steps;
 use lane::{Current, End, Lane};
 use quorate_core::{Index, ServerId, Term};
 use quorate_specification::custom::Properties;
+use quorate_specification::rules;
 use std::collections::BTreeMap;
 use std::mem;
 
@@ -119,7 +120,8 @@ impl<'a, 'b> Merge<'a, 'b> {
         let protocol = Protocol::new(&header);
         let (term, log) = protocol.chosen();
         let server = |id| Server::new(id, header.configuration, Stored { term, vote: None, log });
-        let servers: Vec<Server> = header.configuration.members().iter().map(server).collect();
+        let servers: Vec<Server> =
+            rules::members(&header.configuration).iter().map(server).collect();
         let committed = protocol.logs.last_index(log);
         let recent = options.has_frames.then(|| Recent::new(&servers, committed));
         let monitor = (!options.properties.is_empty())

@@ -23,6 +23,7 @@ use quorate_cluster::CollectMap;
 use quorate_core::{
     AbstractAction, Configuration, Index, LogPosition, Payload, ServerId, ServerSet, Term,
 };
+use quorate_specification::rules;
 use quorate_specification::{Abstract, AbstractServer, GuardFailed, Leadership};
 use std::collections::BTreeMap;
 use std::iter;
@@ -128,7 +129,7 @@ impl Protocol {
             logs,
             changes: header.changes,
             configuration: header.configuration,
-            servers: vec![(term, log); header.configuration.members().len()],
+            servers: vec![(term, log); rules::members(&header.configuration).len()],
             terms: BTreeMap::new(),
             chosen: iter::once((term, log)).collect_map(),
             leaders: 0,
@@ -275,7 +276,7 @@ impl Protocol {
 
     /// Returns the members whose part in a term passes a test.
     fn those(&self, term: Term, among: Configuration, test: impl Fn(Part) -> bool) -> ServerSet {
-        among.members().iter().filter(|id| test(self.part(term, *id))).collect()
+        rules::members(&among).iter().filter(|id| test(self.part(term, *id))).collect()
     }
 
     fn part_mut(&mut self, term: Term, server: ServerId) -> &mut Part {

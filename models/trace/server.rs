@@ -10,6 +10,7 @@ use crate::refusal::{
 };
 use crate::step::{Step, Steps};
 use quorate_core::{Configuration, Index, ServerId, ServerSet, Term};
+use quorate_specification::rules;
 use std::collections::VecDeque;
 use std::mem;
 
@@ -113,7 +114,8 @@ impl Server {
     }
 
     fn is_only_voter(&self, logs: &Logs) -> bool {
-        self.configuration(logs).is_some_and(|known| known.is_quorum(ServerSet::only(self.id)))
+        self.configuration(logs)
+            .is_some_and(|known| rules::is_quorum(&known, ServerSet::only(self.id)))
     }
 
     /// Returns a copy with only the oldest pending writes.

@@ -10,6 +10,7 @@ use super::tables::{Element, Shape, Tables};
 use super::universe::{NoElement, Universe, applied_value, value_of};
 use quorate_cluster::Command;
 use quorate_core::{Entry, Index, Payload, Term};
+use quorate_specification::rules;
 use quorate_specification::{Abstract, is_near, last_position};
 
 macro_rules! symbols {
@@ -136,7 +137,7 @@ impl StructureBuilder<'_> {
         }
         for (element, configuration) in (0..).zip(&universe.configurations) {
             for (quorum, members) in (0..).zip(&universe.majorities) {
-                let is_majority = configuration.is_quorum(*members);
+                let is_majority = rules::is_quorum(configuration, *members);
                 self.set(symbols.of, &[quorum, element], Element::from(is_majority));
             }
             for (other, near) in (0..).zip(&universe.configurations) {

@@ -19,6 +19,7 @@ use quorate_cluster::Command;
 use quorate_core::{
     AbstractAction, Configuration, Entry, Index, LogPosition, Payload, ServerId, ServerSet, Term,
 };
+use quorate_specification::rules;
 use quorate_specification::{Abstract, AbstractStep};
 use std::fmt;
 
@@ -181,7 +182,7 @@ impl Universe {
         self.configurations.dedup();
         let subsets = self.servers.iter().copied().collect::<ServerSet>().subsets();
         let is_majority = |set: &ServerSet| {
-            self.configurations.iter().any(|configuration| configuration.is_quorum(*set))
+            self.configurations.iter().any(|configuration| rules::is_quorum(configuration, *set))
         };
         self.majorities = subsets.into_iter().filter(is_majority).collect();
         self

@@ -10,6 +10,7 @@
 use super::histories::{Generator, holds, paths};
 use quorate_cluster::{Changes, Command, Entry};
 use quorate_core::{Configuration, Index, Payload, ServerId, ServerSet, Term};
+use quorate_specification::rules;
 use quorate_specification::{Leadership, is_near};
 
 /// The lemmas that the beginning of a leader's log can violate.
@@ -23,7 +24,7 @@ impl Generator<'_> {
         let possible = all.filter(|path| {
             // The leader appends a no-op.
             let has_room = (path.len() as u64) < self.plan.logs;
-            if !has_room || !self.state.last_configuration(path).is_quorum(voters) {
+            if !has_room || !rules::is_quorum(&self.state.last_configuration(path), voters) {
                 return false;
             }
             let Some(state) = &mut state else { return true };
@@ -45,7 +46,7 @@ impl Generator<'_> {
         let (reign, last) = (leader.reign(term), Index(leader.log.len() as u64));
         let current = self.state.last_configuration(&leader.log);
         let voters = self.reached(term);
-        if !current.is_quorum(voters) {
+        if !rules::is_quorum(&current, voters) {
             return None;
         }
         let next = self.next_configuration(&current)?;

@@ -4,6 +4,7 @@ use super::choices::Choices;
 use super::plan::Plan;
 use quorate_cluster::{Command, Entry, Setup};
 use quorate_core::{Configuration, Index, LogPosition, Payload, ServerId, ServerSet, Term};
+use quorate_specification::rules;
 use quorate_specification::{Abstract, Leadership};
 use std::collections::BTreeMap;
 
@@ -106,7 +107,7 @@ impl Generator<'_> {
         let mut majority = servers;
         for server in servers.iter() {
             let without: ServerSet = majority.iter().filter(|other| *other != server).collect();
-            if configuration.is_quorum(without) && self.choices.probably(25) {
+            if rules::is_quorum(&configuration, without) && self.choices.probably(25) {
                 majority = without;
             }
         }
@@ -249,14 +250,14 @@ impl Generator<'_> {
                 let mut by: ServerSet = acked.copied().collect();
                 let is_own = entry.term == *term;
                 let configuration = state.configuration_at(&leader.log, index);
-                if !is_own || !configuration.is_quorum(by) || !self.choices.probably(65) {
+                if !is_own || !rules::is_quorum(&configuration, by) || !self.choices.probably(65) {
                     continue;
                 }
                 // Any majority of them suffices.
                 let omitted = self.choices.irrelevant(by.len() + 1);
                 let others = by.iter().enumerate().filter(|(place, _)| *place != omitted);
                 let others: ServerSet = others.map(|(_, id)| id).collect();
-                if configuration.is_quorum(others) {
+                if rules::is_quorum(&configuration, others) {
                     by = others;
                 }
                 chosen.push((*term, index, by));

@@ -6,6 +6,7 @@
 use super::configurations::is_near;
 use super::guards::GuardFailed;
 use super::{Abstract, AbstractServer, Leadership, logs};
+use crate::rules;
 use quorate_core::{Configuration, Entry, Index, LogPosition, Payload, ServerId, ServerSet, Term};
 
 /// Returns a [`GuardFailed`] with a reason unless the condition holds.
@@ -128,12 +129,18 @@ impl<C> Abstract<C> {
         voter: ServerId,
         voter_log: &[Entry<C>],
     ) -> Result<(), GuardFailed> {
-        let (theirs, ours) = (logs::last_position(candidate_log), logs::last_position(voter_log));
-        require(theirs >= ours, "grant_vote", "log_is_up_to_date", || {
-            format!(
-                "the log of {voter} ends at {ours}, the log of candidate {candidate} at {theirs}"
-            )
-        })
+        let theirs = logs::last_position(candidate_log);
+        let ours = logs::last_position(voter_log);
+        require(
+            rules::recency(theirs) >= rules::recency(ours),
+            "grant_vote",
+            "log_is_up_to_date",
+            || {
+                format!(
+                    "the log of {voter} ends at {ours}, the log of candidate {candidate} at {theirs}"
+                )
+            },
+        )
     }
 
     pub(super) fn not_leader_yet(&self, server: ServerId, term: Term) -> Result<(), GuardFailed> {
@@ -338,14 +345,14 @@ fn is_a_quorum(
     action: &'static str,
     guard: &'static str,
 ) -> Result<(), GuardFailed> {
-    require(configuration.is_quorum(servers), action, guard, || {
+    require(rules::is_quorum(&configuration, servers), action, guard, || {
         format!("{} is not a majority of {}", set(servers), voters(&configuration))
     })
 }
 
 /// Formats the voters of a configuration.
 fn voters(configuration: &Configuration) -> String {
-    let sets: Vec<String> = configuration.voter_sets().map(set).collect();
+    let sets: Vec<String> = rules::voter_sets(configuration).map(set).collect();
     sets.join(" and ")
 }
 

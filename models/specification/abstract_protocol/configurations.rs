@@ -5,6 +5,7 @@
 //! cannot hide here.
 
 use super::{Abstract, logs};
+use crate::rules;
 use quorate_core::{Configuration, Entry, Index, ServerSet, Term};
 
 impl<C> Abstract<C> {
@@ -35,11 +36,11 @@ pub fn is_near(a: &Configuration, b: &Configuration) -> bool {
     if a == b {
         return true;
     }
-    let others = b.all_voters();
+    let others = rules::all_voters(b);
     // If two majorities are disjoint, the servers outside of the first one contain the second.
     let leaves_a_majority = |agree: &ServerSet| {
         let rest = others.iter().filter(|server| !agree.contains(*server)).collect();
-        a.is_quorum(*agree) && b.is_quorum(rest)
+        rules::is_quorum(a, *agree) && rules::is_quorum(b, rest)
     };
-    !a.all_voters().subsets().iter().any(leaves_a_majority)
+    !rules::all_voters(a).subsets().iter().any(leaves_a_majority)
 }

@@ -36,6 +36,7 @@
 
 use super::configurations::is_near;
 use super::{Abstract, Leadership, logs};
+use crate::rules;
 use quorate_core::{Configuration, Entry, Index, Payload, ServerId, ServerSet, Term};
 use std::ops::Bound;
 
@@ -153,7 +154,7 @@ impl<C: PartialEq> Abstract<C> {
         leader.is_some_and(|leader| {
             let configuration = self.configuration_at(&leader.log, index);
             logs::term_at(&leader.log, index) == Some(term)
-                && configuration.is_quorum(self.may_acknowledge(term, index))
+                && rules::is_quorum(&configuration, self.may_acknowledge(term, index))
         })
     }
 
@@ -196,7 +197,7 @@ impl<C: PartialEq> Abstract<C> {
         self.leaders.iter().try_for_each(|(term, leader)| {
             let server = leader.server;
             let configuration = self.first_configuration(*term, &leader.log);
-            ensure(configuration.is_quorum(leader.votes), || {
+            ensure(rules::is_quorum(&configuration, leader.votes), || {
                 format!("{server} is the leader of term {term} with {} votes", leader.votes.len())
             })?;
             leader.votes.iter().try_for_each(|voter| {
@@ -422,7 +423,7 @@ impl<C: PartialEq> Abstract<C> {
         // term 0.
         let is_in_no_term =
             |id: ServerId| self.nodes.get(&id).is_some_and(|node| node.term == Term::ZERO);
-        if self.founders.has_majority(is_in_no_term) {
+        if rules::has_majority(&self.founders, is_in_no_term) {
             self.has_heirs(Term::ZERO, &self.founders)?;
         }
         // If a later entry of the reign is choosable, so is the first one.
@@ -519,7 +520,7 @@ impl<C: PartialEq> Abstract<C> {
                 })?;
                 let acked = by.iter().all(|server| self.acked_index(*term, server) >= *index);
                 let configuration = self.configuration_at(self.leader_log(*term), *index);
-                ensure(acked && configuration.is_quorum(*by), || {
+                ensure(acked && rules::is_quorum(&configuration, *by), || {
                     format!("term {term} chose index {index}, which no majority acknowledged")
                 })
             })

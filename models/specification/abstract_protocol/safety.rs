@@ -4,6 +4,7 @@
 //! finds a guard that is too weak, and a reconstructed history that is impossible.
 
 use super::{Abstract, logs};
+use crate::rules;
 use quorate_core::{Entry, Index, ServerId, ServerSet, Term};
 use std::collections::BTreeMap;
 
@@ -43,7 +44,7 @@ impl<C: PartialEq> Abstract<C> {
             let leader = self.leaders.get(term).filter(|leader| leader.server != *candidate);
             let configuration = self.last_configuration(self.candidate_log(*term, *candidate));
             if let Some(leader) = leader
-                && configuration.is_quorum(*voters)
+                && rules::is_quorum(&configuration, *voters)
             {
                 let leader = leader.server;
                 return Err(format!(

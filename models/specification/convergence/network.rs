@@ -2,9 +2,10 @@
 
 use super::MAX_SERVERS;
 use crate::places::{Places, id_at};
+use crate::rules;
 use core::fmt;
 use quorate_cluster::{State, cold_sort};
-use quorate_core::{Configuration, ServerId};
+use quorate_core::ServerId;
 
 /// The calm networks that a check tries: all combinations of these faults that leave a connected
 /// quorum. The default has no fault.
@@ -151,13 +152,11 @@ impl Groups {
         let Some(first) = running().max_by_key(|state| state.commit_index) else {
             return Groups(0);
         };
-        let committed = first.log.membership_at(first.commit_index);
-        let committed =
-            committed.map_or(&first.first_configuration, |(_, last)| &last.configuration);
-        let held = running().flat_map(|state| state.log.memberships());
+        let committed = rules::configuration_at(first, first.commit_index);
+        let held = running().flat_map(|state| rules::memberships(&state.log));
         let later = held.filter(|(index, _)| *index > first.commit_index);
         let all = later.map(|(_, membership)| &membership.configuration).chain([committed]);
-        let voters = all.flat_map(Configuration::voter_sets).map(Places::of);
+        let voters = all.flat_map(rules::voter_sets).map(Places::of);
         let majorities = voters.map(|set| Groups::among(up, |group| group.has_majority_of(set)));
         Groups(majorities.fold(u128::MAX, |common, groups| common & groups.0))
     }

@@ -3,6 +3,7 @@
 use super::premises::{Premise, contradicted_by};
 use super::{MAX_SERVERS, Numbered};
 use crate::places::{id_at, place_of};
+use crate::rules;
 use core::cmp::Reverse;
 use quorate_cluster::{Permute, Server, cold_sort};
 use quorate_core::{Parameters, ServerId};
@@ -33,9 +34,13 @@ pub(super) fn canonical(servers: &[&Server]) -> (Vec<Server>, [ServerId; MAX_SER
     // No part of the key depends on names. The initial voters keep the smallest ids.
     let key = |place: usize| {
         let state = &servers[place].state;
-        let progress = (state.current_term, state.log.last_position(), state.commit_index);
+        let progress = (
+            state.current_term,
+            rules::recency(rules::last_position(&state.log)),
+            state.commit_index,
+        );
         let vote = state.voted_for.map(|candidate| candidate == state.id);
-        let is_initial = state.first_configuration.has_voter(state.id);
+        let is_initial = rules::all_voters(&state.first_configuration).contains(state.id);
         Reverse((is_initial, state.role.is_leader(), progress, vote, state.pending_writes.len()))
     };
     let keys: Vec<_> = (0..servers.len()).map(key).collect();

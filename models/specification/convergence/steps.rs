@@ -5,6 +5,7 @@ use super::premises::ignores_id;
 use crate::assertions::guarded;
 use crate::assumptions::{Stepped, SymmetryTest};
 use crate::places::{Places, place_of};
+use crate::rules;
 use core::ops::Range;
 use quorate_cluster::{Command, Disk, Effects, Envelope, Server, State, step_core};
 use quorate_core::{
@@ -76,16 +77,17 @@ pub(super) struct Summary {
 
 impl Summary {
     fn of(state: &State) -> Summary {
-        let configuration = state.configuration();
+        let configuration = rules::configuration(state);
+        let is_voter = rules::all_voters(configuration).contains(state.id);
         let is_idle = state.role.leader().is_some_and(|leader| {
             leader.writes.is_empty() && leader.reads.is_empty() && leader.successor.is_none()
         });
         Summary {
             is_leader: state.role.is_leader(),
-            is_settled: is_idle && !configuration.is_joint() && configuration.has_voter(state.id),
+            is_settled: is_idle && !rules::is_joint(configuration) && is_voter,
             hears_leader: state.role.follower().is_some_and(Follower::hears_leader),
             has_pending_writes: !state.pending_writes.is_empty(),
-            members: Places::of(configuration.members()),
+            members: Places::of(rules::members(configuration)),
             last_index: state.log.last_index(),
             last_applied: state.last_applied,
         }

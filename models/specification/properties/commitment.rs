@@ -5,6 +5,7 @@ use super::text::{
     snapshot_is_committed,
 };
 use super::{Check, Clause, Property, Replica, Replicas, Verdict};
+use crate::rules;
 use crate::subject::Subject;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Committed, Server, published};
@@ -132,19 +133,19 @@ fn majority_holds_committed(servers: Replicas<'_>, committed: &[Committed]) -> V
     let holders = |index| -> ServerSet {
         servers.iter().filter(|server| holds(server, index)).map(|server| server.id).collect()
     };
-    if configuration.is_quorum(holders(Index(committed.len() as u64))) {
+    if rules::is_quorum(configuration, holders(Index(committed.len() as u64))) {
         return Ok(());
     }
 
     // Report the first entry without a majority. The loop ends, because the last entry has none.
     let mut lost = Index(1);
-    while configuration.is_quorum(holders(lost)) {
+    while rules::is_quorum(configuration, holders(lost)) {
         lost = lost.next();
     }
     Err(format!(
         "{} at index {lost} is committed, but of {} it is durable on {}",
         entry(committed_entry(committed, lost)),
-        names(configuration.all_voters()),
+        names(rules::all_voters(configuration)),
         names(holders(lost)),
     ))
 }

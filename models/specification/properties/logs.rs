@@ -2,6 +2,7 @@
 
 use super::text::{common_prefix, entry_at, equal_up_to, last_same_term};
 use super::{Check, Clause, Property, Replica, Replicas, ServerChange, Verdict};
+use crate::rules;
 use crate::subject::Subject;
 use quorate_cluster::{Committed, Log, Server};
 use quorate_core::{Index, Role, ServerId};
@@ -145,7 +146,7 @@ fn log_terms_are_ordered(server: &Server, _: &[Committed]) -> Verdict {
         [(volatile(replica), server.state.current_term), (durable(replica), server.disk.term)];
 
     for ((id, kind, log), newest) in logs {
-        if !log.is_well_formed(newest) {
+        if !rules::terms_are_ordered(log, newest) {
             let snapshot = Some(log.snapshot().last.term.0).filter(|term| *term > 0);
             let terms =
                 snapshot.into_iter().chain(log.indexed_entries().map(|(_, entry)| entry.term.0));

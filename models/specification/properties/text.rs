@@ -1,5 +1,6 @@
 //! Helpers that format violations and compare logs.
 
+use crate::rules;
 use quorate_cluster::{Committed, Entry, Log};
 use quorate_core::{Index, LogPosition, Payload, ServerId, ServerSet, Snapshot, Term};
 
@@ -79,7 +80,7 @@ pub fn committed_prefix(log: &Log, committed: &[Committed]) -> Index {
 fn comparable_after(one: &Log, other: &Log) -> Option<Index> {
     let [one_end, other_end] = [one, other].map(|log| log.snapshot().last);
     let last = if one_end.index > other_end.index { one_end } else { other_end };
-    let agrees = |log: &Log| log.matches(last.index, last.term);
+    let agrees = |log: &Log| rules::has_entry(log, last);
     (agrees(one) && agrees(other)).then_some(last.index)
 }
 

@@ -5,6 +5,7 @@
 //! the cluster has run.
 
 use super::Window;
+use crate::rules;
 use quorate_cluster::{Log, Server};
 use quorate_core::{Configuration, Index};
 
@@ -26,7 +27,7 @@ impl Window {
         }
 
         let committed = servers.iter().filter_map(|Server { state, .. }| {
-            state.log.membership_at(after.min(state.commit_index))
+            rules::membership_at(&state.log, after.min(state.commit_index))
         });
         let latest = committed.max_by_key(|(index, _)| *index);
         let configuration = latest.map_or(founders, |(_, membership)| membership.configuration);

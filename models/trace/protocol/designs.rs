@@ -20,6 +20,7 @@ use crate::logs::Log;
 use crate::refusal::{Broken, Refusal, TRUNCATE_ON_CONFLICT, VOTE_IS_KEPT};
 use quorate_core::{Configuration, Index, ServerId, Term};
 use quorate_specification::GuardFailed;
+use quorate_specification::rules;
 
 /// An accepted step outside the proved protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -176,6 +177,7 @@ impl Protocol {
     /// Returns whether every member has stored a log in a term. Whoever leads later then has it
     /// [OngaroOusterhout14 §5.4.2].
     pub(super) fn is_stored_by_all(&self, term: Term, log: Log, members: Configuration) -> bool {
-        self.those(term, members, |part| self.logs.is_prefix(log, part.log)) == members.members()
+        self.those(term, members, |part| self.logs.is_prefix(log, part.log))
+            == rules::members(&members)
     }
 }

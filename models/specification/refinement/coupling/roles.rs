@@ -3,6 +3,7 @@
 use super::text::entries;
 use crate::abstract_protocol::{Abstract, ensure, logs};
 use crate::refinement::message_truth::{is_chosen, leads};
+use crate::rules;
 use quorate_cluster::notation::{Notation, Written};
 use quorate_cluster::{Command, Server};
 use quorate_core::{Index, Leader, Role};
@@ -12,7 +13,8 @@ pub(super) fn candidate_log_matches(
     Server { state: server, .. }: &Server,
 ) -> Result<(), String> {
     let (id, term) = (server.id, server.current_term);
-    if !matches!(server.role, Role::Candidate(_)) || !server.vote_is_durable() {
+    let has_durable_vote = server.durable.term == term && server.durable.voted_for == Some(id);
+    if !matches!(server.role, Role::Candidate(_)) || !has_durable_vote {
         return Ok(());
     }
     let standing = state.candidates.get(&(term, id)).map(Vec::as_slice);
@@ -95,7 +97,7 @@ pub(super) fn joint_configuration_is_pending(
 ) -> Result<(), String> {
     let (id, Role::Leader(Leader { reign, .. })) = (server.id, &server.role) else { return Ok(()) };
     // Otherwise, the next step could append entries twice.
-    ensure(!server.configuration().is_joint() || server.commit_index < *reign, || {
+    ensure(!rules::is_joint(rules::configuration(server)) || server.commit_index < *reign, || {
         format!("leader {id} has committed index {reign} and still has a joint configuration")
     })
 }
@@ -105,7 +107,7 @@ pub(super) fn members_are_tracked(
     Server { state: server, .. }: &Server,
 ) -> Result<(), String> {
     let Role::Leader(leader) = &server.role else { return Ok(()) };
-    let mut members = server.configuration().members().iter();
+    let mut members = rules::members(rules::configuration(server)).iter();
     // A leader counts its own disk for each voter that it does not track.
     let wrong =
         members.find(|member| leader.progress_of(*member).is_some() == (*member == server.id));
