@@ -12,6 +12,9 @@ pub(crate) const MAP_IT: &str = "define it in a file for --mapping";
 
 /// Returns the remedy for a model value or a string. Only the user knows whether it is a role.
 fn map_value(name: &str) -> String {
+    if crate::exchange::constant(name).is_some() {
+        return format!("{MAP_IT}, with `{name} == {name}` if it means the same as ours");
+    }
     format!("{MAP_IT}, with `{name} == OtherRole(1)` if it is a role that our servers never have")
 }
 

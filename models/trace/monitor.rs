@@ -69,6 +69,13 @@ pub(crate) fn must_be_readable(properties: &Properties) -> Result<(), String> {
     if let Some(name) = properties.types().map(|info| info.name).next() {
         return Err(format!("{name} is a Rust type; expected formulas, whose variables are known"));
     }
+    if let Some(defined) = properties.formulas().find(|defined| defined.formula().reads_traffic()) {
+        return Err(format!(
+            "{} reads messages or replies, which no trace has; expected formulas without received, \
+             sent and replies",
+            defined.name()
+        ));
+    }
     let mut probe = Cluster::new(&setup(1, 1)).servers.remove(0);
     let (server, flow) = (probe.state.id, Flow::Probing { waiting: false });
     let peer = |next, matched| {

@@ -35,6 +35,7 @@ mod simulate_servers;
 mod snapshots;
 mod specifications;
 mod stale_reads;
+mod steps;
 mod stops;
 mod suggestions;
 #[cfg(target_os = "linux")]

@@ -197,3 +197,43 @@ fn a_scenario_that_cannot_be_continued_is_refused() {
     assert_eq!(session.read("until.txt"), ELECTED);
     session.end();
 }
+
+#[test]
+fn a_start_needs_a_majority_in_the_term_of_each_entry() {
+    let mut session = Session::new("show_start");
+    let mut continue_from = |setting: &str, servers: &str| {
+        let text =
+            format!("scenario version=1\nsetting {setting} network=faulty\n{servers}\nend\n");
+        session.write("start.txt", text);
+        assert_eq!(session.run("replay start.txt").code, Some(0), "{servers}");
+        session.run("show --from start.txt --until TRUE")
+    };
+    let ahead = "n1 follower term=2 log=[1:noop,2:noop]";
+
+    let refused = continue_from("servers=3", &format!("{ahead}\nn2 follower term=1 log=[1:noop]"));
+    assert_eq!(refused.code, Some(65));
+    assert!(refused.stderr.contains("term=2 or more"), "{}", refused.stderr);
+
+    let possible = [
+        ("servers=3", format!("{ahead}\nn2 follower term=2 log=[1:noop]")),
+        ("servers=3 voters=1", ahead.to_owned()),
+        // The election of term 2 needed only the voter that the entry before it has left.
+        (
+            "servers=2",
+            "n1 follower term=2 log=[1:noop,1:{n1},2:noop]\nn2 follower term=1 log=[1:noop]".into(),
+        ),
+    ];
+    for (setting, servers) in possible {
+        assert_eq!(continue_from(setting, &servers).code, Some(0), "{servers}");
+    }
+}
+
+#[test]
+fn a_run_that_changes_the_members_gets_the_hint_about_majorities() {
+    let mut session = Session::new("show_hint");
+    let on_a_minority = r"\E n \in DOMAIN committed :
+        Cardinality({i \in Server : n \in DOMAIN durableLog[i]}) * 2 <= Cardinality(Server)";
+    let shown = session.run_with(&["show", "--model", "shipped-small", "--until", on_a_minority]);
+    assert_eq!(shown.code, Some(0));
+    assert!(shown.stdout.contains("a majority of Server"), "{}", shown.stdout);
+}

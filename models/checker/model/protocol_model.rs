@@ -49,9 +49,10 @@ pub(crate) fn beginning_of_notes(custom: &Properties) -> Vec<u8> {
 
 /// Encodes the notes of a search. The tested sets of servers follow, which can be millions.
 pub(crate) fn notes(model: &impl ProtocolModel) -> Vec<u8> {
-    let premises: Vec<u64> = model.custom().formulas().map(Defined::premises).collect();
+    let of_formula = |formula: &Defined| (formula.premises(), formula.seen());
+    let of_formulas: Vec<(u64, u64)> = model.custom().formulas().map(of_formula).collect();
     let mut bytes = beginning_of_notes(model.custom());
-    let numbers = postcard::to_allocvec(&(model.status().notes(), premises));
+    let numbers = postcard::to_allocvec(&(model.status().notes(), of_formulas));
     bytes.extend(numbers.expect("numbers can be encoded"));
 
     if let Some(recoveries) = model.recoveries() {
@@ -64,12 +65,15 @@ pub(crate) fn notes(model: &impl ProtocolModel) -> Vec<u8> {
 /// Adds the notes of another process. Returns whether they are valid.
 pub(crate) fn restore_notes(model: &impl ProtocolModel, bytes: &[u8]) -> bool {
     let numbers = bytes.strip_prefix(&beginning_of_notes(model.custom())[..]);
-    let decoded = numbers.map(postcard::take_from_bytes::<(Notes, Vec<u64>)>);
-    let Some(Ok(((notes, premises), rest))) = decoded else { return false };
+    let decoded = numbers.map(postcard::take_from_bytes::<(Notes, Vec<(u64, u64)>)>);
+    let Some(Ok(((notes, of_formulas), rest))) = decoded else { return false };
     let (reached, []) = rest.as_chunks() else { return false };
 
     model.status().add_notes(&notes);
-    model.custom().formulas().zip(premises).for_each(|(formula, bits)| formula.note_premises(bits));
+    for (formula, (premises, seen)) in model.custom().formulas().zip(of_formulas) {
+        formula.note_premises(premises);
+        formula.note_seen(seen);
+    }
     if let Some(recoveries) = model.recoveries() {
         for servers in reached {
             recoveries.insert(Fingerprint::from_bytes(*servers));

@@ -240,6 +240,31 @@ fn checkpoint_keeps_true_premises_and_refuses_other_properties() {
 }
 
 #[test]
+fn checkpoint_resumes_only_with_the_same_reductions() {
+    // Only the first property needs the messages without effect.
+    let text = r"Got(i) == \A m \in received : m.mtype \in {RequestVoteRequest, PreVoteRequest} \/ TRUE
+                 Grows(i) == restarted \/ commitIndex'[i] >= commitIndex[i]";
+    let bounds = &Bounds { crashes: 0, ..find("elections").expect("a model").bounds };
+    let folder = folder("reductions");
+    let search = |custom: &Properties, property, states| {
+        let checkpoint = Some(Arc::new(Checkpoint::open(&folder, "").expect("a folder")));
+        let limits = Limits { states, ..Limits::default() };
+        let options = Options { checkpoint, limits, property: Some(property), ..options() };
+        check_with(bounds, &options, custom, &mut |_| {})
+    };
+
+    assert!(matches!(search(&parse(text), "Got", Some(1)).verdict, Verdict::Incomplete(_)));
+    assert_eq!(search(&parse(text), "Grows", None).missing, [SAME_PROPERTIES]);
+
+    let custom = parse(text);
+    let resumed = search(&custom, "Got", None);
+    let at_once = check_with(bounds, &options(), &parse(text), &mut |_| {});
+    assert!(resumed.restored > 0);
+    assert_eq!(resumed.counts.distinct, at_once.counts.distinct);
+    assert_eq!(custom.warnings(), ["Got asks about PreVoteRequest, which no step had"]);
+}
+
+#[test]
 fn simulation_checks_each_action_and_minimises_the_failure() {
     let (faults, checks) = (Faults::NONE, Checks::Steps);
     let plan = Plan { servers: 3, seed: 1, actions: 5_000, episode: 500, faults, checks };

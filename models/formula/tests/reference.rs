@@ -40,3 +40,18 @@ fn the_example_has_an_invariant_and_a_step_property() {
     let kinds: Vec<bool> = module.properties().iter().map(|formula| formula.is_step()).collect();
     assert_eq!(kinds, [false, true]);
 }
+
+#[test]
+fn each_name_and_field_of_the_section_on_steps_can_be_read() {
+    let quoted = |cell: &'static str| cell.split('`').skip(1).step_by(2);
+    let names: Vec<&str> = column("Steps", 1).chain(column("Steps", 2)).flat_map(quoted).collect();
+    let is_field = |name: &&str| name.starts_with('m');
+    let is_type = |name: &&str| ["Server", "Bool"].contains(name) || name.starts_with("Set(");
+
+    for name in names.iter().copied().filter(|name| !is_type(name)) {
+        let value = if is_field(&name) { format!("m.{name}") } else { name.to_owned() };
+        let text = format!(r"P(i) == \A m \in sent : {value} = {value}");
+        assert!(Module::parse(&text).is_ok(), "{name}");
+    }
+    assert_eq!(names.iter().copied().filter(is_field).count(), 12);
+}

@@ -14,6 +14,11 @@ F(x) == TRUE⏎P == F(‸lgo)                                        | unknown n
 P == \A i \in Server : votedFor[i] # ‸n1                         | servers have no names
 P == log[‸i] = <<>>                                              | bind it
 P == ‸P                                                          | only earlier ones
+P == ‸sent = {}                                                  | write a step property
+P(i) == ‸sent' = {}                                              | remove the prime
+P(i) == \A m \in sent : m.‸term > 0                              | did you mean `mterm`?
+P(i) == \A m \in sent : m.mtype # ‸Busy                          | needs MessageType
+Got(T) == \E m \in received : m.mtype = ‸T                       | write LOCAL before it
 P == ‸messages = {}                                              | cannot read messages
 VARIABLES log, ‸voterLog                                         | use `votesGranted`
 P == \A n \in ‸Nat : TRUE                                        | quantify over a range

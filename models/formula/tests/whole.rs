@@ -54,6 +54,10 @@ P == \A s \in Server : log[s] # <<1>> ¦ ¦ ¦ needs Seq(Entry)
 P == \A s \in Server : state[s] # Boss ¦ CONSTANT Boss = Boss ¦ ¦ `Boss == OtherRole(1)`
 P == \A s \in Server : state[s] # Boss ¦ CONSTANT Boss = Boss ¦ Boss == OtherRole(1) ¦ holds
 P == \A r \in {Boss} : r \in {Leader, Candidate, "Idle"} ¦ ¦ Boss == OtherRole(1)⏎Idle == OtherRole(2) ¦ fails
+P == TRUE⏎Q == [][sent = {}]_<<log, received>> ¦ PROPERTY Q ¦ ¦ add `sent` to it
+P == TRUE⏎Q == [][replies = {}]_<<log, sent>> ¦ PROPERTY Q ¦ ¦ add `replies` to it
+CONSTANT PreVoteRequest⏎P == PreVoteRequest # PreVoteResponse ¦ CONSTANT PreVoteRequest = x ¦ ¦ `PreVoteRequest == PreVoteRequest`
+CONSTANT PreVoteRequest⏎P == PreVoteRequest # PreVoteResponse ¦ CONSTANT PreVoteRequest = x ¦ PreVoteRequest == PreVoteRequest ¦ holds
 P == TRUE⏎Q == [][FALSE]_mail         ¦ PROPERTY Q ¦ mail == 0 ¦ never changes
 P == TRUE⏎v == <<log, 2^2>>⏎Q == [][FALSE]_<<state, v>> ¦ PROPERTY Q ¦ ¦ `^` is not in the subset
 P == mail = {}                        ¦ ¦ ¦ our servers do not have

@@ -108,8 +108,8 @@ pub(crate) fn holds(custom: &Properties, verdict: &str) -> (String, Colour) {
     holds_in(PROTOCOL, custom, verdict)
 }
 
-/// Returns a verdict that everything holds in a subject, and its colour. It warns of vacuous
-/// implications, and becomes INCOMPLETE if a property is unchecked.
+/// Returns a verdict that everything holds in a subject, and its colour. It counts vacuous
+/// implications and warnings, and becomes INCOMPLETE if a property is unchecked.
 pub(crate) fn holds_in(subject: &str, custom: &Properties, verdict: &str) -> (String, Colour) {
     let checked = checked(custom, subject);
     if let Err(unchecked) = custom.must_all_be_checked() {
@@ -123,13 +123,17 @@ pub(crate) fn holds_in(subject: &str, custom: &Properties, verdict: &str) -> (St
         return (text + &checked, Colour::Yellow);
     }
     let verdict = verdict.to_owned() + &checked;
-    match custom.vacuous().len() {
-        0 => (verdict, Colour::Green),
-        some => (format!("{verdict}, with {}", count(some, "vacuous implication")), Colour::Yellow),
+    let doubts =
+        [(custom.vacuous().len(), "vacuous implication"), (custom.warnings().len(), "warning")];
+    let doubts = doubts.into_iter().filter(|&(number, _)| number > 0);
+    match Vec::from_iter(doubts.map(|(number, noun)| count(number, noun))).as_slice() {
+        [] => (verdict, Colour::Green),
+        doubts => (format!("{verdict}, with {}", doubts.join(" and ")), Colour::Yellow),
     }
 }
 
-/// Returns the rows of a report without a violation: the properties, and the vacuous implications.
+/// Returns the rows of a report without a violation: the properties, the vacuous implications, and
+/// the warnings.
 pub(crate) fn rows(custom: &Properties) -> String {
     if custom.is_empty() {
         return left_out(custom);
@@ -138,7 +142,13 @@ pub(crate) fn rows(custom: &Properties) -> String {
     let vacuous = vacuous.map(|implication| labelled("vacuous", WIDTH, &implication.to_string()));
     labelled("your own", WIDTH, &Vec::from_iter(custom.names()).join(", "))
         + &vacuous.collect::<String>()
+        + &warning_rows(custom)
         + &left_out(custom)
+}
+
+/// Returns the rows that warn of formulas about steps, after a search or a run without a violation.
+pub(crate) fn warning_rows(custom: &Properties) -> String {
+    custom.warnings().iter().map(|warning| labelled("warning", WIDTH, warning)).collect()
 }
 
 /// Returns the field `invariant` of a report. A violation ends a run too early to judge vacuity.
@@ -158,6 +168,7 @@ pub(crate) fn json(custom: &Properties, is_violated: bool) -> Value {
         "unchecked": unchecked.collect_map::<Map<String, Value>>(),
         "remarks": Vec::from_iter(remarks),
         "vacuous": Vec::from_iter(vacuous),
+        "warnings": if is_violated { Vec::new() } else { custom.warnings() },
     })
 }
 

@@ -1,5 +1,7 @@
 //! The verdicts, limits and refusals of a covering search.
 
+mod steps;
+
 use super::{
     CoveringCounts, CoveringError, CoveringPhase, CoveringReport, run_phases, why_not_judged,
 };

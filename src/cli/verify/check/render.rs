@@ -135,6 +135,7 @@ impl Finished<'_> {
         out.extend(self.verdicts.iter().map(|verdict| verdict.rows(WIDTH)));
         out.push_str(&liveness::rows(&self.outcome, WIDTH));
         out.push_str(&line("states", &self.states()));
+        out.push_str(&self.kept_messages());
         out.push_str(&line("actions", &self.actions()));
         out.push_str(&line("goals", &self.goals()));
         out.push_str(&self.not_seen());
@@ -234,6 +235,16 @@ impl Finished<'_> {
             Some(depth) => format!("{counts}; depth {depth}"),
             None => counts,
         }
+    }
+
+    /// Says why a search for a formula about messages has more states than the model's own count.
+    fn kept_messages(&self) -> String {
+        if !self.custom.select(self.arguments.property).needs_dead_messages() {
+            return String::new();
+        }
+        let text = "a formula reads `received` or `sent`, so these states also have the messages \
+                    that can no longer have an effect";
+        line("messages", text)
     }
 
     /// Names the well-known situations about which a complete search says nothing.

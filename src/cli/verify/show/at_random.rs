@@ -1,6 +1,7 @@
 //! Looks for a situation in seeded random runs, which reach terms, logs and clusters that no model has.
 
 use super::question::{Answer, Origin, Question};
+use super::space::Space;
 use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{count, grouped, seconds};
 use crate::cli::verify::simulate::minimise::TIME_LIMIT;
@@ -32,9 +33,9 @@ const RUNS_PER_STAGE: u64 = 200;
 
 const ACTIONS_PER_RUN: u64 = 1_000;
 
-/// Continues after the search of a model, which has ended with this report and without the situation.
-pub(super) fn search(question: &Question<'_>, model: Box<Report>) -> Answer {
-    note(&format!("{} has no such run; trying random runs", question.arguments.model().name));
+/// Continues after the searches of models, which have ended without the situation.
+pub(super) fn search(question: &Question<'_>, searched: Vec<(Space, Report)>) -> Answer {
+    note("these models have no such run; trying random runs");
     let formulas = question.formulas();
     let mut runs = 0;
 
@@ -72,12 +73,11 @@ pub(super) fn search(question: &Question<'_>, model: Box<Report>) -> Answer {
         runs += result.summary.actions / ACTIONS_PER_RUN;
         if !result.is_complete(&plan) {
             let reason = stopper.reason().unwrap_or(StopReason::Interrupted);
-            let name = question.arguments.model().name;
-            let effort = format!("the model {name}, or in {} random runs", grouped(runs));
+            let effort = format!("the models, or in {} random runs", grouped(runs));
             return Answer::Incomplete { reason, effort };
         }
     }
-    Answer::Unreachable { model, random_runs: Some(runs) }
+    Answer::Unreachable { searched, random_runs: Some(runs) }
 }
 
 impl Stage {

@@ -1,6 +1,7 @@
 //! Searches all states within the bounds of a model. Only this search can answer UNREACHABLE.
 
 use super::question::{Answer, Origin, Question};
+use super::space::Space;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds};
@@ -12,29 +13,31 @@ use quorate_specification::Goal;
 /// search is the fastest to reach a distant one, or to rule it out.
 const NEAREST_STATES: u64 = 250_000;
 
-pub(super) fn search(question: &Question<'_>) -> Result<Answer, Failure> {
+pub(super) fn search(question: &Question<'_>, space: Space) -> Result<Answer, Failure> {
     let Question { arguments, line, .. } = *question;
     memory::must_suffice(arguments.threads)?;
-    arguments.changes.warn_of_excess_voters(&arguments.bounds(), line);
-    question.announce(&format!("the model {}", arguments.model_in_words()));
+    arguments.changes.warn_of_excess_voters(&space.bounds, line);
+    question.announce(&format!("the model {}", space.in_words()));
 
     // If the goal is known to happen, only the shortest run to it is missing.
-    let is_required = |goal: &Goal| arguments.model().required.contains(&goal.name);
-    let is_certain = arguments.changes.is_empty() && arguments.goal.is_some_and(is_required);
-    let may_cover = !is_certain && check(question, None).why_not_covering().is_none();
+    let is_required = |goal: &Goal| space.model.required.contains(&goal.name);
+    let is_certain = space.options.is_empty() && arguments.goal.is_some_and(is_required);
+    let may_cover = !is_certain && check(question, &space, None).why_not_covering().is_none();
 
-    let nearest = check(question, may_cover.then_some(NEAREST_STATES));
+    let nearest = check(question, &space, may_cover.then_some(NEAREST_STATES));
     let mut report = run(question, nearest.engine(Engine::BreadthFirst))?;
     let mut effort = format!("{} states", grouped(report.counts.distinct));
     if let Verdict::Incomplete(StopReason::States(_)) = report.verdict {
-        report = run(question, check(question, None).engine(Engine::Covering))?;
+        report = run(question, check(question, &space, None).engine(Engine::Covering))?;
         effort += &format!(", or in {} of the covering search", grouped(report.counts.distinct));
     }
 
     Ok(match report.verdict {
-        Verdict::Violated(run) => Answer::Found { run, origin: Origin::Model },
+        Verdict::Violated(run) => Answer::Found { run, origin: Origin::Model(Box::new(space)) },
         Verdict::Incomplete(reason) => Answer::Incomplete { reason, effort },
-        Verdict::Exhausted => Answer::Unreachable { model: Box::new(report), random_runs: None },
+        Verdict::Exhausted => {
+            Answer::Unreachable { searched: vec![(space, report)], random_runs: None }
+        }
         Verdict::Vacuous | Verdict::CountChanged(_) => {
             unreachable!("the check requires no goal and no count")
         }
@@ -42,9 +45,9 @@ pub(super) fn search(question: &Question<'_>) -> Result<Answer, Failure> {
 }
 
 /// Returns the check whose counterexample is a run to the target.
-fn check(question: &Question<'_>, states: Option<u64>) -> ModelCheck {
+fn check(question: &Question<'_>, space: &Space, states: Option<u64>) -> ModelCheck {
     let arguments = question.arguments;
-    ModelCheck::new(arguments.bounds())
+    ModelCheck::new(space.bounds)
         .threads(arguments.threads)
         .goal(arguments.goal)
         .properties(&question.formulas())

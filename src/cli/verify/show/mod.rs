@@ -1,5 +1,5 @@
-//! `quorate show`: answers "can it happen?" with a run to a goal, or to a state in which an
-//! expression is true.
+//! `quorate show`: answers "can it happen?" with a run to a goal, or to a state or a step in which
+//! an expression is true.
 //!
 //! A run is its own proof, whichever search has found it. The lack of one is not, so the report of a
 //! search without a run says where it has looked.
@@ -10,6 +10,8 @@ mod from_state;
 mod in_model;
 mod question;
 mod render;
+mod space;
+mod start;
 
 use crate::cli::shell::allocator::request_huge_pages;
 use crate::cli::shell::command_line::CommandLine;
@@ -20,6 +22,7 @@ use crate::cli::shell::terminal::print;
 use crate::cli::verify::{explore, invariants};
 use arguments::ShowArguments;
 use question::{Answer, Question};
+use space::Space;
 use std::time::Instant;
 
 /// The goals that no model reaches quickly. Their clients send requests only to leaders, and those in
@@ -56,8 +59,8 @@ pub(crate) fn run(arguments: &ShowArguments, line: &CommandLine) -> Result<Exit,
                 false => (render::violated(question, &run), Exit::Violated),
             }
         }
-        Answer::Unreachable { model, random_runs } => {
-            (render::unreachable(question, &model, random_runs), Exit::Violated)
+        Answer::Unreachable { searched, random_runs } => {
+            (render::unreachable(question, &searched, random_runs), Exit::Violated)
         }
         Answer::Incomplete { reason, effort } => {
             (render::incomplete(question, reason, &effort), Exit::Incomplete)
@@ -73,18 +76,28 @@ fn search(question: &Question<'_>) -> Result<Answer, Failure> {
     if let Some(scenario) = &arguments.from {
         return from_state::after_scenario(question, scenario);
     }
+    let space = Space::asked(arguments);
     if arguments.has_bounds() {
-        return in_model::search(question);
+        return in_model::search(question, space);
     }
 
     match arguments.goal {
         Some(goal) if BEYOND_MODELS.contains(&goal.name) => {
             Ok(from_state::in_new_cluster(question))
         }
-        Some(_) => in_model::search(question),
-        None => match in_model::search(question)? {
-            Answer::Unreachable { model, .. } => Ok(at_random::search(question, model)),
-            answer => Ok(answer),
-        },
+        Some(_) => in_model::search(question, space),
+        None => search_in_stages(question, &space),
     }
+}
+
+/// Searches the default model, then the same with a third term, and then random runs.
+fn search_in_stages(question: &Question<'_>, default: &Space) -> Result<Answer, Failure> {
+    let mut all_searched = Vec::new();
+    for space in [default.clone(), default.with_third_term()] {
+        match in_model::search(question, space)? {
+            Answer::Unreachable { searched, .. } => all_searched.extend(searched),
+            answer => return Ok(answer),
+        }
+    }
+    Ok(at_random::search(question, all_searched))
 }

@@ -1,6 +1,7 @@
 //! The question that `quorate show` asks, and the answers that its searches give.
 
 use super::arguments::ShowArguments;
+use super::space::Space;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::terminal::note;
 use quorate_explorer::Target;
@@ -23,16 +24,16 @@ pub(super) struct Question<'a> {
 pub(super) enum Answer {
     /// A run that ends with the target, or with a violation that the search met first.
     Found { run: Box<Counterexample>, origin: Origin },
-    /// No state within the bounds has the target. Neither has any of the random runs, if they ran.
-    Unreachable { model: Box<Report>, random_runs: Option<u64> },
+    /// No state within these bounds has the target. Neither has any of the random runs, if they ran.
+    Unreachable { searched: Vec<(Space, Report)>, random_runs: Option<u64> },
     /// The search has stopped. `effort` says what it has looked at, such as "3,000 states".
     Incomplete { reason: StopReason, effort: String },
 }
 
 /// The search that has found a run.
 pub(super) enum Origin {
-    /// The search of all states within the bounds.
-    Model,
+    /// The search of all states within these bounds.
+    Model(Box<Space>),
     /// A random run of a new cluster, with the line `setting` of its scenario.
     RandomRun { setting: String },
     /// The search from the end of a scenario, which has added this many steps to it.

@@ -1,0 +1,56 @@
+//! The bounds within which `quorate show` searches all states.
+
+use super::arguments::ShowArguments;
+use crate::cli::verify::check::render::subject;
+use quorate_cluster::SyncGranularity;
+use quorate_models::{Bounds, Named};
+
+/// A named model, with the options that override its bounds.
+#[derive(Clone)]
+pub(super) struct Space {
+    pub(super) model: &'static Named,
+    /// The options, each after a blank.
+    pub(super) options: String,
+    pub(super) bounds: Bounds,
+}
+
+impl Space {
+    /// Returns the model and the bounds of the command line, or its default model.
+    pub(super) fn asked(arguments: &ShowArguments) -> Space {
+        let options = arguments.changes.words();
+        Space { model: arguments.model(), options, bounds: arguments.bounds() }
+    }
+
+    /// Trades crashes and pending writes for a third term. Questions about logs often need three
+    /// terms and three entries, and random runs seldom produce exact logs.
+    pub(super) fn with_third_term(&self) -> Space {
+        let sync = SyncGranularity::Immediate;
+        Space {
+            model: self.model,
+            options: " --max-term 3 --elections 3 --crashes 0 --sync at-once".to_owned(),
+            bounds: Bounds { max_term: 3, elections: 3, crashes: 0, sync, ..self.bounds },
+        }
+    }
+
+    /// Returns the name of the model, and the options.
+    pub(super) fn in_words(&self) -> String {
+        format!("{}{}", self.model.name, self.options)
+    }
+
+    /// Returns the same, with a summary of the bounds.
+    pub(super) fn described(&self) -> String {
+        subject(self.model.name, &self.options, &self.bounds)
+    }
+}
+
+#[test]
+fn the_options_of_the_third_term_name_each_bound_that_differs() {
+    let model = &quorate_models::NAMED[0];
+    let space = Space { model, options: String::new(), bounds: model.bounds }.with_third_term();
+
+    let changed = quorate_models::BOUNDS.iter().filter_map(|bound| {
+        let value = bound.show(&space.bounds);
+        (value != bound.show(&model.bounds)).then(|| format!(" --{} {value}", bound.flag))
+    });
+    assert_eq!(space.options, changed.collect::<String>());
+}
