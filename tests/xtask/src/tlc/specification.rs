@@ -1,0 +1,160 @@
+//! Checks the finite models of `Raft.tla`, and ties that module to the proof.
+
+use super::exporter::Exporter;
+use super::file_stems;
+use super::runner::{MODULES, Report, Search, Tlc, Verdict, source};
+use crate::numbers::grouped;
+use crate::workspace_root;
+
+/// The model that consists of scripted runs. It has a module of its own.
+pub(super) const SCRIPTS: &str = "Counterexamples";
+
+/// The models that take seconds.
+pub(super) const QUICK_MODELS: [&str; 3] = [SCRIPTS, "MCJoint", "MCReads"];
+
+/// The model that must have as many states as the abstract protocol in Rust.
+const COUNTED_MODEL: &str = "MCCount";
+
+/// Its bounds for the exporter: servers, initial voters, terms and entries.
+const COUNTED_BOUNDS: [&str; 4] = ["2", "1", "2", "2"];
+
+/// Returns the names of all models, including those that a user has added.
+pub(super) fn models() -> Result<Vec<String>, String> {
+    let mut names = file_stems(&workspace_root().join(MODULES), ".cfg")?;
+    names.retain(|name| name.starts_with("MC") || name == SCRIPTS);
+    Ok(names)
+}
+
+/// The configuration of a model, which ends with its invariants.
+pub(super) struct Config {
+    /// The text before the invariants.
+    pub(super) bounds: String,
+    pub(super) invariants: Vec<String>,
+}
+
+impl Config {
+    pub(super) fn read(model: &str) -> Result<Config, String> {
+        let text = source(&format!("{model}.cfg"))?;
+        let Some((bounds, invariants)) = text.split_once("INVARIANTS") else {
+            return Err(format!("{model}.cfg checks nothing; expected INVARIANTS at its end"));
+        };
+        let invariants = invariants.split_whitespace().map(String::from).collect();
+        Ok(Config { bounds: bounds.to_owned(), invariants })
+    }
+}
+
+/// Returns the search of a model with the unchanged specification.
+pub(super) fn search(model: &str) -> Result<Search<'_>, String> {
+    Ok(Search {
+        name: model,
+        module: if model == SCRIPTS { SCRIPTS } else { "MCRaft" },
+        config: source(&format!("{model}.cfg"))?,
+        other_module: None,
+        is_long: !QUICK_MODELS.contains(&model),
+    })
+}
+
+/// Returns the number of states of a search that has found no error.
+pub(super) fn states(Report { verdict, log, .. }: Report) -> Result<u64, String> {
+    match verdict {
+        Verdict::Holds { states } => Ok(states),
+        Verdict::Violated { invariant } => Err(format!("VIOLATED {invariant}; see {log}")),
+        Verdict::Deadlock => Err(format!("a state has no successor; see {log}")),
+    }
+}
+
+/// Checks a model. Returns its number of states, and a description of what holds in them.
+pub(super) fn check(tlc: &Tlc, model: &str) -> Result<(u64, String), String> {
+    let invariants = Config::read(model)?.invariants.join(", ");
+    let states = states(tlc.run(&search(model)?)?)?;
+    Ok((states, format!("{} states satisfy {invariants}", grouped(states as f64))))
+}
+
+/// Tests a model. One model must also have as many states as the abstract protocol in Rust.
+pub(super) fn must_hold(tlc: &Tlc, model: &str) -> Result<String, String> {
+    let (states, finding) = check(tlc, model)?;
+    if model != COUNTED_MODEL {
+        return Ok(finding);
+    }
+
+    let in_rust = Exporter::build()?.count(COUNTED_BOUNDS)?;
+    if in_rust != states {
+        return Err(format!("Raft.tla has {states} states, but the Rust version has {in_rust}"));
+    }
+    Ok(format!("{finding}; the Rust version has as many"))
+}
+
+/// Returns the definition of an action in the text of `Raft.tla`. It ends at an empty line.
+pub(super) fn definition<'a>(raft: &'a str, action: &str) -> Option<&'a str> {
+    let start = raft.find(&format!("\n{action}("))?;
+    raft[start + 1..].split("\n\n").next()
+}
+
+/// Returns the name of the guard in a line of a definition, if it has one.
+pub(super) fn guard_name(line: &str) -> Option<&str> {
+    line.split_once(" \\* ").map(|(_, name)| name)
+}
+
+/// Returns the actions of `Next`, each with the names of its guards.
+#[cfg(test)]
+pub(super) fn actions(raft: &str) -> Vec<(&str, Vec<&str>)> {
+    let next = raft.split("\nNext ==").nth(1).and_then(|rest| rest.split("\n\n").next());
+    let mut actions = Vec::new();
+    for call in next.unwrap().lines().filter(|line| line.ends_with(')')) {
+        let (_, call) = call.rsplit_once(": ").unwrap();
+        let (action, _) = call.split_once('(').unwrap();
+        let guards = definition(raft, action).unwrap().lines().filter_map(guard_name);
+        actions.push((action, guards.collect()));
+    }
+    actions
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{actions, source};
+    use crate::workspace_root;
+    use std::fs;
+
+    /// The guards of the proof that `Raft.tla` satisfies by construction, or within another guard.
+    const IMPLIED_GUARDS: [&str; 7] = [
+        "log_ends",
+        "index_is_next",
+        "configuration_stays",
+        "votes_were_cast",
+        "all_acknowledged",
+        "index_not_after_chosen",
+        "all_echoed",
+    ];
+
+    /// The actions of the proof that only record write requests and their replies.
+    const OMITTED_ACTIONS: [&str; 3] = ["append_write", "answer_write", "refuse_request"];
+
+    fn first_word(text: &str) -> &str {
+        text.split_whitespace().next().unwrap()
+    }
+
+    fn camel_case(name: &str) -> String {
+        name.split('_').map(|word| word[..1].to_uppercase() + &word[1..]).collect()
+    }
+
+    #[test]
+    fn actions_and_guards_have_the_names_of_the_proof() {
+        let files = ["proofs/replication.epr", "proofs/clients.epr"];
+        let proof = files.map(|file| fs::read_to_string(workspace_root().join(file)).unwrap());
+        let mut proved = Vec::new();
+        for rest in proof.iter().flat_map(|text| text.split("\n(action ").skip(1)) {
+            let action = rest.split("\n\n").next().unwrap();
+            if OMITTED_ACTIONS.contains(&first_word(action)) {
+                continue;
+            }
+            let mut guards = Vec::from_iter(action.split("(guard ").skip(1).map(first_word));
+            guards.retain(|guard| !IMPLIED_GUARDS.contains(guard));
+            proved.push((camel_case(first_word(action)), guards));
+        }
+
+        let raft = source("Raft.tla").unwrap();
+        let stated = actions(&raft).into_iter().map(|(name, guards)| (name.to_owned(), guards));
+        assert_eq!(Vec::from_iter(stated), proved);
+        assert!(!proved.is_empty());
+    }
+}
