@@ -1,7 +1,7 @@
 //! Lets TLC check runs of the core against `Raft.tla`.
 //!
-//! TLC finds no error in steps that it never sees. So a pass also requires that TLC has reached each
-//! exported step, that the export omits nothing, and that TLC rejects the runs of a wiped disk.
+//! TLC finds no error in steps that it never sees. So a pass also requires that TLC has reached
+//! each exported step, that the export omits nothing, and that TLC rejects a wiped disk.
 
 use super::exporter::{Exporter, Runs};
 use super::file_stems;
@@ -98,7 +98,7 @@ fn scenario_file(name: &str) -> String {
     format!("{SCENARIOS}/{name}.txt")
 }
 
-/// Returns the step that TLC rejects with the file of its trace, or `None` if TLC accepts all steps.
+/// Returns the step that TLC rejects with the file of its trace, or `None` if it accepts all steps.
 fn check(tlc: &Tlc, name: &str, runs: &Runs) -> Result<Option<(Rejection, String)>, String> {
     let Report { verdict, output, log } = search(tlc, name, &runs.module)?;
     match verdict {
