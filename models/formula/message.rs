@@ -1,6 +1,7 @@
 //! Messages as formulas see them, with the names of Ongaro's `raft.tla` where it has them.
 //!
 //! An edit of the core may add a message. Reading its type is then an error, and never a verdict.
+#![allow(clippy::unneeded_struct_pattern, reason = "an edit of the core may add a field")]
 
 use crate::datum::Datum;
 use crate::types::Type;

@@ -117,8 +117,7 @@ fn reports_list_vacuous_implications() {
         let report: Value = serde_json::from_str(&run.stdout).expect("one JSON object");
         let vacuous = json!([{ "property": "Late", "file": null, "line": 2, "column": 49 }]);
         let names = ["own.CommitMonotonic", "Late"];
-        let expected =
-            json!({ "properties": names, "vacuous": vacuous, "unchecked": {}, "remarks": [] });
+        let expected = json!({ "properties": names, "vacuous": vacuous, "unchecked": {}, "remarks": [], "warnings": [] });
         assert_eq!((run.code, &report["invariant"]), (Some(0), &expected), "{line}");
     }
 }

@@ -103,12 +103,24 @@ fn a_kind_of_step_that_never_happened_is_named() {
         assert_eq!(run.stdout.matches("warning").count(), 1, "{}", run.stdout);
     }
 
+    let run = show(&mut session, "--model pair --transfers 1 --max-term 1", questions[0].0);
+    must_say(&run, 1, "asks about TimeoutNowRequest");
+
     session.write("never.tla", format!("Never(i) == ~({})", questions[0].0));
     for search in ["--plain", "--search dfs", "--search covering"] {
         let run = session.run(&format!("check pair --crashes 0 --invariant never.tla {search}"));
         must_say(&run, 0, "with 1 warning");
         must_say(&run, 0, "Never asks about TimeoutNowRequest");
+
+        // The leader sends the message, but its arrival would begin a term beyond the bounds.
+        let bounds = "--crashes 0 --transfers 1 --max-term 1";
+        let run = session.run(&format!("check pair {bounds} --invariant never.tla {search}"));
+        must_say(&run, 0, "Never asks about TimeoutNowRequest");
     }
+
+    session.write("two.tla", format!("Never(i) == ~({})\nMute(i) == sent = {{}}", questions[0].0));
+    let run = session.run("check pair --crashes 0 --invariant two.tla --continue");
+    must_say(&run, 1, "EXHAUSTED Never warning: Never asks about TimeoutNowRequest");
 }
 
 #[test]

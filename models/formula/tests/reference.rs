@@ -53,5 +53,5 @@ fn each_name_and_field_of_the_section_on_steps_can_be_read() {
         let text = format!(r"P(i) == \A m \in sent : {value} = {value}");
         assert!(Module::parse(&text).is_ok(), "{name}");
     }
-    assert_eq!(names.iter().copied().filter(is_field).count(), 12);
+    assert_eq!(names.iter().copied().filter(is_field).count(), 13);
 }

@@ -15,6 +15,7 @@ P == \A i \in Server : votedFor[i] # ‸n1                         | servers hav
 P == log[‸i] = <<>>                                              | bind it
 P == ‸P                                                          | only earlier ones
 P == ‸sent = {}                                                  | write a step property
+P(i) == \A m \in sent : m.mtype # ‸AppendRejected                | test `msuccess`
 P(i) == ‸sent' = {}                                              | remove the prime
 P(i) == \A m \in sent : m.‸term > 0                              | did you mean `mterm`?
 P(i) == \A m \in sent : m.mtype # ‸Busy                          | needs MessageType

@@ -48,6 +48,10 @@ impl PropertyVerdict {
             Ok(other) => {
                 let vacuous = custom.vacuous().into_iter().filter(|one| one.property == property);
                 (verdict, hints) = (word(other), vacuous.map(|one| one.to_string()).collect());
+                if custom.contains(property) {
+                    let warnings = custom.select(Some(property)).warnings();
+                    hints.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
+                }
                 None
             }
         };

@@ -26,7 +26,8 @@ pub(super) fn must_have_had_elections(start: &Cluster) -> Result<(), String> {
             if !has_majority(voters, has_reached) {
                 return Err(format!(
                     "{} has an entry of term {term}, but no majority has reached that term; give \
-                     the voters of that election term={term} or more",
+                     the voters of that election term={term} or more, and vote= if they stay in \
+                     that term",
                     state.id
                 ));
             }
