@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use std::fs::{File, TryLockError};
-use std::io::{self, BufRead, Read, Write};
+use std::io::{self, BufRead, Write};
 
 /// The result of reading a line from a connection.
 pub(crate) enum Line {
@@ -43,19 +43,15 @@ pub fn log(text: &str) {
     _ = write(io::stderr(), text);
 }
 
-/// Locks a file until it is closed, and returns its content.
-pub(crate) fn lock_and_read(mut file: &File) -> io::Result<Vec<u8>> {
+/// Locks a file until it is closed.
+pub(crate) fn lock(file: &File) -> io::Result<()> {
     if !file.metadata()?.is_file() {
         return Err(io::Error::other("this is not a regular file"));
     }
     file.try_lock().map_err(|error| match error {
         TryLockError::WouldBlock => io::Error::other("a running server is using this file"),
         TryLockError::Error(error) => error,
-    })?;
-
-    let mut content = Vec::new();
-    file.read_to_end(&mut content)?;
-    Ok(content)
+    })
 }
 
 /// Returns the complete lines of a file. A crash can leave a torn line after them.

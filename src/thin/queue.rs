@@ -51,6 +51,7 @@ impl<T> Queue<T> {
         if content.is_closed {
             return Err(Closed);
         }
+        debug_assert!(content.items.len() < self.0.capacity, "the queue has room");
         content.items.push_back(item);
         self.0.has_item.notify_one();
         Ok(())

@@ -2,7 +2,7 @@
 
 use crate::disk::Disk;
 use crate::driver::{Driver, Environment, Timeouts};
-use crate::inbox::{Event, Inbox};
+use crate::inbox::{self, Inbox};
 use crate::queue::Queue;
 use crate::store::Command;
 use crate::trace::Trace;
@@ -17,7 +17,7 @@ const TICK: Duration = Duration::from_millis(10);
 
 /// Duty: an election timeout must be much longer than a sync, because a vote waits for one. It is
 /// 150 to 300 ms, with heartbeats every 50 ms [Ongaro14 §9.3]. A request may take 2 seconds.
-const TIMEOUTS: Timeouts = Timeouts { heartbeat: 5, election: 15..30, request: 200 };
+pub const TIMEOUTS: Timeouts = Timeouts { heartbeat: 5, election: 15..30, request: 200 };
 
 const INBOX_CAPACITY: usize = 1024;
 
@@ -35,7 +35,8 @@ pub fn run(path: &Path, trace_path: Option<&Path>) -> Result<(), String> {
 
     let mut environment = Sockets { outboxes: BTreeMap::new(), trace: trace.clone() };
     for peer in state.configuration().peers_of(identity.id) {
-        environment.outboxes.insert(peer, peers::connect(identity.servers[&peer].peer));
+        let outbox = peers::connect(identity.id, peer, identity.servers[&peer].peer);
+        environment.outboxes.insert(peer, outbox);
     }
     let driver = Driver::new(TIMEOUTS, environment, state);
 
@@ -43,11 +44,7 @@ pub fn run(path: &Path, trace_path: Option<&Path>) -> Result<(), String> {
     let batches = Queue::new(1);
     let result = thread::scope(|scope| {
         scope.spawn(|| driver.run(&inbox, &batches));
-        scope.spawn(|| {
-            while inbox.push(Event::Tick).is_ok() {
-                thread::sleep(TICK);
-            }
-        });
+        scope.spawn(|| inbox::tick(&inbox, || thread::sleep(TICK)));
         log_writer::run(&batches, &inbox, |batch| {
             let count = batch.len();
             disk.persist(batch)?;

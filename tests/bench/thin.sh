@@ -1,11 +1,14 @@
 #!/usr/bin/env bash
 # Measures the small cluster of src/thin in a fresh clone of the last commit: its build times, its
-# loom tests and its failover. The servers use the ports 7201 to 7203 and 7301 to 7303 of loopback.
+# loom tests, its failover, its recovery from a cut link, and the memory of a start. The servers use
+# the ports 7201 to 7203 and 7301 to 7303 of loopback. The cuts need nft and user namespaces.
 set -euo pipefail
 export LC_ALL=C
 unset CARGO_TARGET_DIR
 
 FAULTS=21
+CUTS=(1 2 4 8 30)
+WRITES=100000
 SERVERS=(127.0.0.1:7301,127.0.0.1:7201 127.0.0.1:7302,127.0.0.1:7202 127.0.0.1:7303,127.0.0.1:7203)
 
 # The temporary folder of the system is often in memory, where a sync costs nothing.
@@ -15,10 +18,10 @@ work=$(mktemp -d "$root/target/thin.XXXXXX")
 declare -a pid
 trap 'stop_all; rm -rf "$work"' EXIT
 
-# start ID: starts a server, and waits until it listens.
+# start ID [TRACE]: starts a server, and waits until it listens.
 start() {
     : >"n$1.out"
-    cargo thin run "n$1.log" 2>>"n$1.out" &
+    cargo thin run "n$1.log" "${@:2}" 2>>"n$1.out" &
     pid[$1]=$!
     until grep -q 'serves clients' "n$1.out"; do
         kill -0 "${pid[$1]}" 2>/dev/null || { cat "n$1.out" >&2 && exit 1; }
@@ -90,6 +93,62 @@ failovers() {
         echo $(((${EPOCHREALTIME/./} - begun) / 1000))
         start "$leader"
     done
+    stop_all
+    rm n[123].log
+}
+
+# Prints the milliseconds from each repair to the next acknowledged write. The third server is down.
+repairs() {
+    local seconds begun
+    ip link set lo up
+    for id in 1 2; do cargo thin init "n$id.log" "$id" "${SERVERS[@]}"; done
+    for id in 1 2; do start "$id"; done
+    for seconds in "${CUTS[@]}"; do
+        write 1
+        nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; }'
+        nft 'add rule inet cut in tcp dport 7301-7303 drop'
+        nft 'add rule inet cut in tcp sport 7301-7303 drop'
+        sleep "$seconds"
+        begun=${EPOCHREALTIME/./}
+        nft delete table inet cut
+        write 1
+        echo $(((${EPOCHREALTIME/./} - begun) / 1000))
+    done
+    rm n[12].log
+}
+
+# in_own_network FUNCTION: the rules of nft then affect nothing else.
+in_own_network() {
+    local definitions
+    definitions=$(declare -p SERVERS CUTS && declare -f)
+    unshare --user --map-root-user --net \
+        bash -euo pipefail -c "$definitions; pid=(); trap stop_all EXIT; $1"
+}
+
+# Fills the log and the trace of a single server, through 50 connections.
+fill() {
+    local clients=() each=$((WRITES / 50))
+    cargo thin init n1.log 1 "${SERVERS[0]}"
+    start 1 old.trace
+    write 1
+    for _ in {1..50}; do
+        (
+            exec 3<>/dev/tcp/127.0.0.1/7201
+            printf 'set key value\n%.0s' $(seq "$each") >&3
+            head -n "$each" <&3
+        ) >>answers &
+        clients+=($!)
+    done
+    wait "${clients[@]}"
+    stop_all
+}
+
+# peak [TRACE]: prints the peak memory in KiB of a start, up to its first acknowledged write.
+peak() {
+    start 1 "$@"
+    write 1
+    awk '/^VmHWM/ { print $2 }' "/proc/${pid[1]}/status"
+    stop_all
 }
 
 cpu_seconds 'from git clone to the first acknowledged write' clone_and_write
@@ -99,3 +158,14 @@ cpu_seconds 'the loom tests, without compilation' loom_tests
 failovers >"$work/failovers"
 median=$(sort -n "$work/failovers" | sed -n "$((FAULTS / 2 + 1))p")
 printf '%-52s %6d ms\n' 'median time without writes after kill -9' "$median"
+in_own_network repairs >"$work/repairs"
+longest=$(sort -n "$work/repairs" | tail -n 1)
+printf '%-52s %6d ms\n' 'longest time without writes after a repair' "$longest"
+
+fill
+{ peak && peak new.trace && peak old.trace; } >"$work/peaks"
+awk -v writes="$(grep -cx ok answers)" '{ kib[NR] = $1 } END {
+    printf "%-52s %6d MiB\n", "memory of a start after " writes " writes", kib[1] / 1024
+    printf "%-52s %6.2f times that\n", "with a new trace", kib[2] / kib[1]
+    printf "%-52s %6.2f times that\n", "with the trace of these writes", kib[3] / kib[1]
+}' "$work/peaks"

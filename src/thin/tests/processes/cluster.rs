@@ -2,7 +2,7 @@
 
 use crate::{HARNESS, PROGRAM};
 use quorate_support::{Ports, Process, wait_for};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
@@ -28,17 +28,30 @@ pub(crate) struct Executed {
 impl Cluster {
     /// Creates the files of the servers, without starting them.
     pub(crate) fn init(name: &str, count: usize) -> Cluster {
+        Cluster::init_with_routes(name, count, |_, port| format!("127.0.0.1:{port}"))
+    }
+
+    /// Does the same, but each server has its own list of addresses. `route` gets a server and a
+    /// peer, and the port of that peer. It returns the address under which the server knows it.
+    pub(crate) fn init_with_routes(
+        name: &str,
+        count: usize,
+        mut route: impl FnMut([usize; 2], u16) -> String,
+    ) -> Cluster {
         let cluster = Cluster {
             folder: HARNESS.directory(name),
             ports: (0..count).map(|_| Ports::free()).collect(),
             processes: (0..count).map(|_| None).collect(),
         };
 
-        let pair = |ports: &Ports| format!("127.0.0.1:{},127.0.0.1:{}", ports.peers, ports.clients);
         for server in cluster.servers() {
             let mut init = Command::new(PROGRAM);
             init.arg("init").arg(cluster.file(server)).arg((server + 1).to_string());
-            assert!(init.args(cluster.ports.iter().map(pair)).status().unwrap().success());
+            for (peer, ports) in cluster.ports.iter().enumerate() {
+                let address = route([server, peer], ports.peers);
+                init.arg(format!("{address},127.0.0.1:{}", ports.clients));
+            }
+            assert!(init.status().unwrap().success());
         }
         cluster
     }
@@ -61,6 +74,11 @@ impl Cluster {
 
     pub(crate) fn trace(&self, server: usize) -> PathBuf {
         self.file(server).with_extension("trace")
+    }
+
+    /// Returns all that a server has logged.
+    pub(crate) fn log(&self, server: usize) -> String {
+        fs::read_to_string(self.file(server).with_extension("stderr")).unwrap()
     }
 
     pub(crate) fn start(&mut self, server: usize) {

@@ -4,6 +4,7 @@
 use crate::PROGRAM;
 use crate::cluster::{Cluster, Connection, others};
 use crate::history::History;
+use crate::network;
 use quorate_support::{Ports, wait_until};
 use serde_json::Value;
 use std::fs;
@@ -25,10 +26,18 @@ type Fault = fn(&mut Cluster, &History, usize);
 const FAULTS: [Fault; 6] =
     [kill_leader, pause_leader, tear_lines, lag_behind, leave_uncommitted_entries, kill_all];
 
+/// Each of these takes seconds, so it happens only once.
+const CUTS: [Fault; 3] = [isolate_leader, deafen_leader, mute_leader];
+
 #[test]
-#[ignore = "needs the command quorate; run cargo xtask test thin"]
+#[ignore = "needs the command quorate, and nft; run cargo xtask test thin"]
 fn traces_and_history_hold_under_faults() {
-    let mut cluster = Cluster::running("faults", 3);
+    network::in_own_network("faults::traces_and_history_hold_under_faults", run_and_judge);
+}
+
+fn run_and_judge() {
+    let mut cluster = network::init_cluster("faults", 3);
+    cluster.start_all();
     let history = History::default();
     let ports = cluster.ports.clone();
 
@@ -43,7 +52,7 @@ fn traces_and_history_hold_under_faults() {
             scope.spawn(move || run_client(seed, ports, history, &stop));
         }
 
-        for fault in FAULTS.repeat(2) {
+        for fault in [&FAULTS[..], &CUTS, &FAULTS].concat() {
             let leader = cluster.leader();
             fault(&mut cluster, &history, leader);
             await_each_kind_of_operation(&history);
@@ -142,6 +151,35 @@ fn leave_uncommitted_entries(cluster: &mut Cluster, history: &History, leader: u
 fn kill_all(cluster: &mut Cluster, _: &History, _: usize) {
     cluster.kill_all();
     cluster.start_all();
+}
+
+/// The cut lasts until the old leader has given up its connections. Then a write needs that server.
+fn isolate_leader(cluster: &mut Cluster, history: &History, leader: usize) {
+    let [a, b] = others(leader);
+    let losses = |cluster: &Cluster| cluster.log(leader).matches("cannot reach").count();
+    let before = losses(cluster);
+    network::cut(cluster, &[[leader, a], [leader, b], [a, leader], [b, leader]]);
+    write(cluster, history, &[a, b]);
+    wait_until("the old leader reports a loss", || losses(cluster) > before);
+
+    network::repair();
+    cluster.kill(a);
+    write(cluster, history, &[leader, b]);
+    cluster.start(a);
+}
+
+/// The followers hear the leader, but it gets no answers.
+fn deafen_leader(cluster: &mut Cluster, history: &History, leader: usize) {
+    network::cut(cluster, &others(leader).map(|follower| [follower, leader]));
+    write(cluster, history, &others(leader));
+    network::repair();
+}
+
+/// The leader hears the followers, but they do not hear it.
+fn mute_leader(cluster: &mut Cluster, history: &History, leader: usize) {
+    network::cut(cluster, &others(leader).map(|follower| [leader, follower]));
+    write(cluster, history, &others(leader));
+    network::repair();
 }
 
 /// Waits until one of these servers acknowledges a write.

@@ -1,6 +1,7 @@
 //! The format of a server's file, and its recovery after a crash or damage.
 
 use crate::HARNESS;
+use crate::cluster::Cluster;
 use quorate_core::{AbstractAction, Entry, Index, Payload, ServerId, State, Term, Write};
 use quorate_thin::disk::{self, Addresses, Disk, Identity};
 use quorate_thin::store::Command;
@@ -57,6 +58,7 @@ fn assert_state_after(state: &State<Command>, count: usize) {
         entries.extend(write.entries);
     }
     assert_eq!(state.id, id(2));
+    assert_eq!(state.configuration().all_voters(), (1..=3).map(id).collect());
     assert_eq!((state.current_term, state.voted_for), vote);
     assert_eq!(Vec::from_iter(state.log.after(Index::ZERO, usize::MAX).cloned()), entries);
 }
@@ -83,6 +85,16 @@ fn format_1_is_written_and_read() {
 
     let (_, state) = recover(&path, FORMAT_1).unwrap();
     assert_state_after(&state, writes().len());
+}
+
+#[test]
+fn init_gives_each_server_the_same_voters() {
+    let cluster = Cluster::init("same voters", 3);
+    for server in cluster.servers() {
+        let (_, _, state) = Disk::recover(&cluster.file(server)).unwrap();
+        assert_eq!(state.id, id(server as u32 + 1));
+        assert_eq!(state.configuration().all_voters(), (1..=3).map(id).collect());
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests the small cluster on real files and sockets, mostly as separate processes.
 //!
-//! The ignored tests need the command `quorate`, or strace. `cargo xtask test thin` runs them.
+//! The ignored tests need the command `quorate`, strace or nft. `cargo xtask test thin` runs them.
 #![cfg(not(quorate_loom))]
 
 mod cluster;
@@ -9,9 +9,13 @@ mod failover;
 mod faults;
 mod file;
 mod history;
+mod links;
+mod network;
 mod refusals;
+mod relay;
 mod releases;
 mod syncs;
+mod traces;
 
 use quorate_support::Harness;
 

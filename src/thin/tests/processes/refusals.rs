@@ -50,6 +50,22 @@ fn init_refuses_bad_arguments_and_existing_files() {
 }
 
 #[test]
+fn init_warns_only_of_the_ports_of_outgoing_connections() {
+    let folder = HARNESS.directory("high ports");
+    for (file, pairs, is_warned) in [
+        ("low", "127.0.0.1:32767,127.0.0.1:7001", false),
+        ("peer", "127.0.0.1:32768,127.0.0.1:7001", true),
+        ("client", "127.0.0.1:7101,127.0.0.1:50051", true),
+    ] {
+        let mut init = HARNESS.command();
+        let output = init.args(["init", file, "1", pairs]).current_dir(&folder).output().unwrap();
+        assert!(output.status.success() && folder.join(file).exists());
+        assert_eq!(output.stderr.starts_with(b"warning: "), is_warned, "{pairs}");
+        assert_eq!(output.stderr.is_empty(), !is_warned, "{pairs}");
+    }
+}
+
+#[test]
 fn run_refuses_files_and_ports_that_it_cannot_use() {
     let cluster = Cluster::init("run", 3);
     cluster.append(2, b"damaged\n");

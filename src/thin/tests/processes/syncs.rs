@@ -47,6 +47,11 @@ fn persist_syncs_a_write_before_its_answer() {
     let before_answer = &calls[..position(&calls, &[answer])];
     let write = position(before_answer, &["write(", "n1.log>", "acknowledged"]);
     position(&before_answer[write..], &["sync(", "n1.log>"]);
+
+    // The server leads, and appends its no-op, only when its own vote is durable.
+    let vote = position(&calls, &["write(", "n1.log>", "voted_for"]);
+    let no_op = position(&calls, &["write(", "n1.log>", "NoOp"]);
+    position(&calls[vote..no_op], &["sync(", "n1.log>"]);
 }
 
 #[test]
@@ -85,7 +90,7 @@ fn failed_sync_stops_the_server_and_loses_no_acknowledged_write() {
     });
     assert_eq!(status.code(), Some(1));
     assert!((1..=6).contains(&acknowledged.len()), "{acknowledged:?}");
-    let errors = fs::read_to_string(cluster.file(0).with_extension("stderr")).unwrap();
+    let errors = cluster.log(0);
     assert!(errors.contains("n1.log: Input/output error"), "{errors}");
 
     cluster.start(0);

@@ -62,7 +62,7 @@ pub(crate) fn check(
     tree: &Path,
     (mut command, tests): (Command, &[String]),
 ) -> Result<Verdict, String> {
-    command.arg("--").arg("--exact").args(tests).current_dir(tree);
+    command.args(["--", "--include-ignored", "--exact"]).args(tests).current_dir(tree);
     let Output { status, stdout, stderr } =
         command.output().map_err(|error| format!("cargo: {error}"))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();

@@ -1,0 +1,74 @@
+//! A link to a peer port that can be slow, or silently lose its open connections.
+
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::Duration;
+
+/// The link. Its threads end with the test program.
+#[derive(Clone, Default)]
+pub(crate) struct Relay(Arc<Shared>);
+
+#[derive(Default)]
+struct Shared {
+    /// The time that each byte takes. All connections share the link, so one holds this at a time.
+    time_per_byte: Mutex<Duration>,
+    connections: AtomicUsize,
+    /// The connections with a lower number carry nothing.
+    lost: AtomicUsize,
+}
+
+impl Relay {
+    /// Returns an address that leads to a port through this link.
+    pub(crate) fn to(&self, port: u16) -> String {
+        let listener = TcpListener::bind(("127.0.0.1", quorate_support::free_ports(1)[0])).unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let relay = self.clone();
+        thread::spawn(move || {
+            for sender in listener.incoming().flatten() {
+                let Ok(receiver) = TcpStream::connect(("127.0.0.1", port)) else { continue };
+                let number = relay.0.connections.fetch_add(1, Ordering::SeqCst);
+                let ends = Arc::new([sender, receiver]);
+                for from in 0..2 {
+                    let (relay, ends) = (relay.clone(), Arc::clone(&ends));
+                    thread::spawn(move || relay.carry(number, &ends[from], &ends[1 - from]));
+                }
+            }
+        });
+        address
+    }
+
+    pub(crate) fn limit_rate(&self, bytes_per_second: u32) {
+        *self.0.time_per_byte.lock().unwrap() = Duration::from_secs(1) / bytes_per_second;
+    }
+
+    /// Lets each open connection accept writes for ever, but deliver nothing, not even its end.
+    pub(crate) fn lose_open_connections(&self) {
+        self.0.lost.store(self.connections(), Ordering::SeqCst);
+    }
+
+    fn connections(&self) -> usize {
+        self.0.connections.load(Ordering::SeqCst)
+    }
+
+    fn carry(&self, number: usize, mut from: &TcpStream, mut to: &TcpStream) -> io::Result<()> {
+        let mut buffer = [0; 4096];
+        loop {
+            let count = from.read(&mut buffer).unwrap_or(0);
+            let is_lost = number < self.0.lost.load(Ordering::SeqCst);
+            match (count, is_lost) {
+                (0, true) => return Ok(()),
+                (0, false) => return to.shutdown(Shutdown::Both),
+                (_, true) => continue,
+                (_, false) => {}
+            }
+
+            let time_per_byte = self.0.time_per_byte.lock().unwrap();
+            thread::sleep(*time_per_byte * count as u32);
+            drop(time_per_byte);
+            to.write_all(&buffer[..count])?;
+        }
+    }
+}
