@@ -107,7 +107,7 @@ impl Generator<'_> {
         let mut majority = servers;
         for server in servers.iter() {
             let without: ServerSet = majority.iter().filter(|other| *other != server).collect();
-            if rules::is_quorum(&configuration, without) && self.choices.probably(25) {
+            if rules::is_quorum(configuration, without) && self.choices.probably(25) {
                 majority = without;
             }
         }
