@@ -72,7 +72,6 @@ use memory::MemoryShares;
 use quota::Quota;
 use reference::Reference;
 use removed_followers::RemovedFollowers;
-use script_times::ScriptTimes;
 use service::Service;
 use single_effects::SingleEffects;
 use slow_links::SlowLinks;
@@ -88,7 +87,6 @@ pub(crate) struct Checks {
     pub(crate) hand_overs: HandOvers,
     pub(crate) memory: MemoryShares,
     pub(crate) removed_followers: RemovedFollowers,
-    pub(crate) script_times: ScriptTimes,
     pub(crate) service: Service,
     pub(crate) slow_links: SlowLinks,
     pub(crate) stable_leader: StableLeader,
@@ -107,7 +105,6 @@ impl Checks {
             hand_overs: HandOvers::default(),
             memory: MemoryShares::default(),
             removed_followers: RemovedFollowers::default(),
-            script_times: ScriptTimes::default(),
             service: Service::default(),
             slow_links: SlowLinks::default(),
             stable_leader: StableLeader::default(),

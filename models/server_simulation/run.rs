@@ -22,6 +22,8 @@ mod full_disk_tests;
 #[cfg(test)]
 mod full_log_tests;
 #[cfg(test)]
+mod lagging_clock_tests;
+#[cfg(test)]
 mod mixing_tests;
 #[cfg(test)]
 mod move_tests;

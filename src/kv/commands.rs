@@ -204,6 +204,7 @@ pub fn parse_request(
     };
     state.transaction.watches.may_retry &=
         matches!(parsed, Ok(Typed::Read(Question::Watch(_)) | Typed::Plain(Parsed::Reply(_))));
+    state.may_have_written = parsed.as_ref().is_ok_and(may_write);
     let problem = match parsed {
         Ok(typed) if is_permitted(&typed, state.access.right) => return seal(typed, now),
         Ok(_) => READ_ONLY,
@@ -229,13 +230,18 @@ fn seal(typed: Typed, now: u64) -> ClientRequest {
 
 /// Returns whether a client with this right, who has logged in, may send a request.
 fn is_permitted(typed: &Typed, right: Right) -> bool {
+    right == Right::Write || !may_write(typed)
+}
+
+/// Returns whether a request may change the store or the cluster.
+const fn may_write(typed: &Typed) -> bool {
     match typed {
         Typed::Plain(Parsed::Reply(_) | Parsed::Read(_) | Parsed::Quit(_))
         | Typed::Read(_)
         | Typed::LoggedRead(_)
         | Typed::Task(Task::Wait(_))
-        | Typed::Time => true,
-        Typed::Plain(_) | Typed::Write(_) | Typed::Task(_) => right == Right::Write,
+        | Typed::Time => false,
+        Typed::Plain(_) | Typed::Write(_) | Typed::Task(_) => true,
     }
 }
 

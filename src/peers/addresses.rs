@@ -44,6 +44,9 @@ pub struct Announcement {
     /// The start of the server that makes this announcement.
     #[doc(hidden)]
     pub incarnation: u64,
+    /// The newest cluster version that its release knows.
+    #[doc(hidden)]
+    pub version: u16,
 }
 
 /// The effect of changed settings on the addresses in the log.
@@ -135,6 +138,8 @@ pub(crate) struct Answer {
     /// See [`Announcement::is_advertised`].
     pub(crate) is_advertised: bool,
     pub(crate) incarnation: u64,
+    /// See [`Announcement::version`].
+    pub(crate) version: u16,
 }
 
 impl AddressBook {
@@ -219,7 +224,13 @@ mod tests {
 
     fn answer_at(address: &str) -> Answer {
         let announced = Default::default();
-        Answer { address: address.into(), announced, is_advertised: false, incarnation: 1 }
+        Answer {
+            address: address.into(),
+            announced,
+            is_advertised: false,
+            incarnation: 1,
+            version: 1,
+        }
     }
 
     /// Returns the connect timeout of each candidate, in milliseconds.

@@ -159,6 +159,7 @@ impl<S> Peer<S> {
             is_reached_as_configured: book.is_configured(&answer.address),
             configured: book.configured.clone(),
             incarnation: answer.incarnation,
+            version: answer.version,
         })
     }
 

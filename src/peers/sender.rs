@@ -257,6 +257,7 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
             configured: None,
             is_reached_as_configured: false,
             incarnation: me.incarnation,
+            version: me.version,
         };
         all.iter().filter_map(|peer| peer.announcement()).chain([own]).collect()
     }

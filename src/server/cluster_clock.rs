@@ -55,6 +55,19 @@ impl ClusterClock {
         }
     }
 
+    /// Returns the bounds for a server that works with the state of its leader, as scripts do.
+    ///
+    /// Its own log may lag, so a low version there proves nothing about that state. Only a server
+    /// of a release without the bounds shows that the cluster cannot have them.
+    pub(crate) fn now_for_leader(&self, store_time: u64) -> ClockBounds {
+        let is_old = |version: u16| version < versions::TIME_BOUNDS;
+        let has_old_server = || self.links.announcements().iter().any(|it| is_old(it.version));
+        if is_old(self.links.cluster_version()) && has_old_server() {
+            return self.now(store_time);
+        }
+        self.now_in(versions::TIME_BOUNDS, store_time)
+    }
+
     /// Names the clocks of all servers and the remedy, for bounds that are far apart.
     pub(crate) fn describe_doubt(&self) -> String {
         let own = self.own();

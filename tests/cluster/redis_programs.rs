@@ -215,7 +215,7 @@ fn redis_py_locks_waits_and_limits_rates() {
 #[test]
 #[ignore = "needs Python with the library redis-py"]
 fn redis_py_counts_right_through_a_rolling_restart() {
-    assert_eq!(run_script("python_restarts", python(), "rolling_restart.py", &ONE_LEADER), 1);
+    assert_eq!(run_script("python_restarts", python(), "rolling_restart.py", &ONE_LEADER), 2);
 }
 
 fn python() -> Command {
@@ -237,7 +237,7 @@ fn ioredis_locks_and_limits_rates() {
 #[test]
 #[ignore = "needs Node.js with the library ioredis"]
 fn ioredis_counts_right_through_a_rolling_restart() {
-    assert_eq!(run_script("node_restarts", node(), "rolling_restart.cjs", &ONE_LEADER), 1);
+    assert_eq!(run_script("node_restarts", node(), "rolling_restart.cjs", &ONE_LEADER), 2);
 }
 
 fn node() -> Command {

@@ -3,7 +3,8 @@
 //     node rolling_restart.cjs PORT PORT PORT
 //
 // The library repeats each command whose reply is missing when its connection ends. The counter must still equal the
-// successful replies, plus at most those in doubt. The requests to the test are those of ioredis.js.
+// successful replies, plus at most those in doubt. A client that only reads must get no error at all. The requests to
+// the test are those of ioredis.js.
 
 const assert = require("node:assert");
 const readline = require("node:readline");
@@ -12,6 +13,7 @@ const Redis = require("ioredis");
 
 const answers = readline.createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const counts = { succeeded: 0, inDoubt: 0 };
+const readerErrors = [];
 
 async function request(action) {
   console.log("request:", action);
@@ -27,25 +29,31 @@ async function increment(client) {
   }
 }
 
+// Sends 1 KiB of single commands, which the library writes together.
+function read(client) {
+  const reads = Array.from({ length: 8 }, () => client.get("read".repeat(32)));
+  return Promise.all(reads).catch((error) => readerErrors.push(error.message));
+}
+
 async function awaitSuccesses(count) {
   const target = counts.succeeded + count;
   while (counts.succeeded < target) await sleep(10);
 }
 
-// Sends an increment every 2 ms on one connection, without waiting for the replies.
+// Every 2 ms, sends an increment on one connection and reads on another, without waiting for the replies.
 async function restartUnderLoad(port) {
-  const client = new Redis(port);
+  const [writer, reader] = [new Redis(port), new Redis(port)];
   // A lost connection is expected.
-  client.on("error", () => {});
-  const increments = [];
-  const timer = setInterval(() => increments.push(increment(client)), 2);
+  for (const client of [writer, reader]) client.on("error", () => {});
+  const calls = [];
+  const timer = setInterval(() => calls.push(increment(writer), read(reader)), 2);
 
   await awaitSuccesses(50);
   await request(`restart ${port}`);
   await awaitSuccesses(50);
   clearInterval(timer);
-  await Promise.all(increments);
-  client.disconnect();
+  await Promise.all(calls);
+  for (const client of [writer, reader]) client.disconnect();
 }
 
 async function main(ports) {
@@ -55,7 +63,8 @@ async function main(ports) {
   const { succeeded, inDoubt } = counts;
   const isRight = succeeded <= counter && counter <= succeeded + inDoubt;
   assert(isRight, `${counter}; expected ${succeeded}, and ${inDoubt} in doubt`);
-  console.log("passed 1");
+  assert.equal(readerErrors.length, 0, `${readerErrors.length} errors of readers, such as ${readerErrors[0]}`);
+  console.log("passed 2");
   process.exit();
 }
 

@@ -3,8 +3,8 @@
     python rolling_restart.py PORT PORT PORT
 
 The library repeats a whole pipeline if its connection ends before the last reply. The counter must
-still equal the successful replies, plus at most those in doubt. The requests to the test are those
-of redis_py.py.
+still equal the successful replies, plus at most those in doubt. A client that only reads must get no
+error from a server. The requests to the test are those of redis_py.py.
 """
 
 import sys
@@ -52,6 +52,30 @@ class Writer(threading.Thread):
         assert self.has_succeeded.wait(60), "no increment succeeds"
 
 
+class Reader(threading.Thread):
+    """Sends pipelines and transactions of reads to one server, and collects its errors."""
+
+    def __init__(self, port):
+        super().__init__(daemon=True)
+        self.client = redis.Redis(port=port)
+        self.errors = []
+        self.must_end = threading.Event()
+
+    def run(self):
+        is_transaction = False
+        while not self.must_end.wait(0.005):
+            is_transaction = not is_transaction
+            pipeline = self.client.pipeline(transaction=is_transaction)
+            for _ in range(40):
+                pipeline.get("read:" + "x" * 100)
+            try:
+                pipeline.execute()
+            except redis.ConnectionError:
+                continue
+            except redis.RedisError as error:
+                self.errors.append(error)
+
+
 def main():
     """Restarts each server while a long and a short pipeline keep it busy."""
     ports = [int(port) for port in sys.argv[1:]]
@@ -61,7 +85,13 @@ def main():
         for writer in writers:
             writer.start()
             writer.await_success()
+        reader = Reader(port)
+        reader.start()
         request(f"restart {port}")
+        reader.must_end.set()
+        reader.join()
+        reader.client.close()
+        assert not reader.errors, f"{len(reader.errors)} errors, such as {reader.errors[0]}"
         for writer in writers:
             writer.await_success()
             writer.must_end.set()
@@ -73,7 +103,7 @@ def main():
     counter = int(redis.Redis(port=ports[0]).get("counted:" + "x" * 100))
     report = f"{counter}; expected {succeeded}, and {in_doubt} in doubt"
     assert succeeded <= counter <= succeeded + in_doubt, report
-    print("passed 1", flush=True)
+    print("passed 2", flush=True)
 
 
 if __name__ == "__main__":

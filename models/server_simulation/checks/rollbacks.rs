@@ -11,7 +11,8 @@ use crate::world::World;
 use crate::world::fault_states::RolledBack;
 use crate::world::machine::Machine;
 use quorate_core::ServerId;
-use quorate_runtime::{Problem, RoleName};
+use quorate_peers::Timings;
+use quorate_runtime::{Problem, RoleName, Timing};
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,9 +26,6 @@ enum Excuse {
     /// The follower rejects nothing that it has acknowledged, or it no longer follows that leader.
     NoRejection,
 }
-
-/// The time in which a leader reports the disk: four election timeouts, and a connection.
-const REPORTS: Time = 2 * SECOND;
 
 /// The time that a leader loses at the old address of a follower that has moved.
 const OLD_ADDRESS: Time = SECOND;
@@ -105,7 +103,16 @@ fn excuse(world: &World, rollback: RolledBack) -> Option<Excuse> {
 
 fn has_had_time_to_report(world: &World, follower: usize) -> bool {
     let detour = if world.machines[follower].moves > 0 { OLD_ADDRESS } else { 0 };
-    world.now > world.disturbances.last_at() + REPORTS + detour
+    world.now > world.disturbances.last_at() + time_to_report() + detour
+}
+
+/// Returns the time in which a leader reports the disk. A fault may have swallowed its attempt to
+/// connect, which must time out before the next one. The follower then rejects the heartbeats of four
+/// election timeouts.
+fn time_to_report() -> Time {
+    let Timings { connect, max_backoff, .. } = Timings::default();
+    let Timing { heartbeat, election_max, .. } = Timing::default();
+    (connect + max_backoff + 4 * election_max + 2 * heartbeat).as_nanos() as Time
 }
 
 fn still_leads(world: &World, rollback: RolledBack) -> bool {
@@ -129,14 +136,14 @@ fn rejects_entries(world: &World, rollback: RolledBack) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{OLD_ADDRESS, REPORTS, check_reports, excuse, reported};
+    use super::{OLD_ADDRESS, check_reports, excuse, reported, time_to_report};
     use crate::address::server_id;
     use crate::coverage::Rule;
     use crate::faults::rollbacks::AGE;
     use crate::plan::changes::{Change, ChangeKind};
-    use crate::plan::{FaultKind, Plan};
+    use crate::plan::{Fault, FaultKind, Plan};
     use crate::testing::{assert_judged, begin, calm_plan, started};
-    use crate::time::SECOND;
+    use crate::time::{MILLISECOND, SECOND};
     use crate::world::World;
     use quorate_core::ServerId;
 
@@ -158,12 +165,31 @@ mod tests {
         let id = simulation.world.machines[follower].id;
         simulation.run_for(2 * AGE).expect("no violation");
         simulation
-            .run_until(simulation.world.disturbances.last_at() + REPORTS + OLD_ADDRESS / 2)
+            .run_until(simulation.world.disturbances.last_at() + time_to_report() + OLD_ADDRESS / 2)
             .expect("no violation");
         assert_eq!(due_report(&simulation.world,), None);
         simulation.run_for(OLD_ADDRESS).expect("no violation");
         assert_eq!(due_report(&simulation.world,), Some((leader, id)));
         assert_eq!(reported(&simulation.world.machines[leader]), [id]);
+    }
+
+    #[test]
+    fn leader_may_lose_its_first_attempt_to_connect() {
+        let (mut simulation, leader) = started(Plan { rate: 30, ..calm_plan() });
+        let follower = (leader + 1) % 3;
+        begin(&mut simulation, FaultKind::RolledBackDisk, follower, 9);
+        simulation.run_for(AGE - 8 * MILLISECOND).expect("no violation");
+
+        // The follower restarts during this short cut.
+        let (at, length) = (simulation.world.now, 17 * MILLISECOND);
+        let kind = FaultKind::CannotSend;
+        simulation.begin_fault(Fault { number: 1, at, length, kind, server: leader });
+        simulation.run_until(at + length + 2 * SECOND).expect("no violation");
+        assert_eq!(reported(&simulation.world.machines[leader]), [], "the attempt was not lost");
+
+        simulation.run_until(at + length + time_to_report() + SECOND).expect("no violation");
+        assert_eq!(due_report(&simulation.world), Some((leader, server_id(follower))));
+        assert_judged(&simulation, Rule::RollbackReports);
     }
 
     #[test]
@@ -175,7 +201,7 @@ mod tests {
             place: 3,
             newcomer_lasts: None,
         };
-        let remove = Change { number: 1, at: 9 * SECOND, kind: ChangeKind::Remove, ..add };
+        let remove = Change { number: 1, at: 10 * SECOND, kind: ChangeKind::Remove, ..add };
         let plan = Plan { rate: 30, changes: vec![add, remove], ..calm_plan() };
         let (mut simulation, leader) = started(plan);
         simulation.run_until(6 * SECOND).expect("no violation");
@@ -198,7 +224,7 @@ mod tests {
         let (mut simulation, leader) = started(Plan { rate: 30, ..calm_plan() });
         let follower = (leader + 1) % 3;
         begin(&mut simulation, FaultKind::RolledBackDisk, follower, 6);
-        simulation.run_for(3 * SECOND).expect("no violation");
+        simulation.run_for(AGE + time_to_report() + SECOND / 2).expect("no violation");
         assert_eq!(
             due_report(&simulation.world,),
             Some((leader, simulation.world.machines[follower].id))

@@ -222,14 +222,20 @@ fn short_timeout(world: &World) -> Option<Excuse> {
         return None;
     }
 
-    let expires_within = |syncs: Time| syncs * sync.most >= world.plan.request_timeout;
-    if expires_within(SYNCS_PER_REQUEST) {
+    if SYNCS_PER_REQUEST * sync.most >= world.plan.request_timeout {
         return Some(Excuse::TimeoutTooShort);
     }
-    if expires_within(syncs_at_quota(world.plan.clients)) && is_at_quota(world, leader) {
-        return Some(Excuse::TimeoutTooShortAtQuota);
-    }
-    None
+
+    // At the quota, writes commit one after the other, and each waits for the disks of a quorum.
+    let keeps_up = |machine: &Machine| {
+        syncs_at_quota(world.plan.clients) * machine.around.sync.most < world.plan.request_timeout
+    };
+    let needs_slow_disk = || {
+        let is_fast = |peer: usize| keeps_up(&world.machines[peer]);
+        !has_quorum(world, 0, is_fast) && has_quorum(world, 0, |_| true)
+    };
+    let is_too_short = is_at_quota(world, leader) && (!keeps_up(leader) || needs_slow_disk());
+    is_too_short.then_some(Excuse::TimeoutTooShortAtQuota)
 }
 
 /// Returns the number of syncs that a request can take at the quota.
@@ -377,6 +383,27 @@ mod tests {
             let syncs = (simulation.world.now - begun) / SYNC;
             assert!(expected_syncs.contains(&syncs), "{syncs} syncs with a quota of {quota}");
         }
+    }
+
+    #[test]
+    fn a_slow_follower_counts_at_the_quota_only_if_each_quorum_needs_it() {
+        let plan = Plan { clients: 8, rate: 40, request_timeout: 5 * SECOND, ..calm_plan() };
+        let mut simulation = Simulation::new(plan);
+        simulation.world.thresholds.quota = Some(3_000);
+        simulation.checks = Checks::new(&simulation.world.thresholds);
+        simulation.world.start_all().expect("all servers start");
+        simulation.run_until(3 * SECOND).expect("no violation");
+        let leader = simulation.world.leader().expect("a leader");
+        let [slow, fast] = [1, 2].map(|distance| (leader + distance) % 3);
+
+        // Four of these syncs fit into the request timeout, but not two more for each client.
+        simulation.world.machines[slow].around.sync = Span::exactly(1_200 * MILLISECOND);
+        simulation.run_for(2 * SECOND).expect("no violation");
+        assert_eq!(short_timeout(&simulation.world), None);
+
+        begin(&mut simulation, FaultKind::Kill, fast, 60);
+        simulation.run_for(40 * SECOND).expect("no violation");
+        assert_eq!(short_timeout(&simulation.world), Some(Excuse::TimeoutTooShortAtQuota));
     }
 
     #[test]

@@ -186,7 +186,7 @@ impl Simulation {
             checks::decisions::check(world, &mut checks.reference, home, &write, coverage)?;
         }
         for time in workload.recorder.locks.times.drain(..) {
-            checks.script_times.check(&world.machines[home], &time, coverage)?;
+            checks::script_times::check(&time, coverage)?;
         }
         for refusal in workload.recorder.clock_refusals.drain(..) {
             checks.clock_refusals.received.push((home, refusal));
@@ -220,7 +220,6 @@ impl Simulation {
         world.note_members();
         world.note_stuck_logs();
         checks.hand_overs.check(world, coverage)?;
-        checks.script_times.watch(world);
         checks::request_timeouts::check(world, workload, coverage)?;
         checks.service.check(world, workload, coverage)?;
         checks.stable_leader.check(world, coverage)?;

@@ -21,7 +21,7 @@ use quorate_kv::{
 };
 use quorate_peers::forwarding::PeerLinks;
 use quorate_replica::log_messages::RateLimit;
-use quorate_runtime::sync::{Gauge, Guard, Mutex, log_safely};
+use quorate_runtime::sync::{Flag, Gauge, Guard, Mutex, log_safely};
 use quorate_runtime::{Budget, Client, FollowerStatus, NEWEST_VERSION, RoleName, Status};
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -76,6 +76,8 @@ pub(crate) struct ClientRegistry {
     pub(crate) findings: Arc<Findings>,
     pub(crate) next_start: Arc<NextStart>,
     pub(crate) store_gauges: StoreGauges,
+    /// Whether a clean stop has begun.
+    pub(crate) is_stopping: Flag,
     overflows: RateLimit,
     refusals: RateLimit,
     timeouts: RateLimit,
@@ -104,6 +106,7 @@ impl ClientRegistry {
             findings: Arc::default(),
             next_start: Arc::default(),
             store_gauges: StoreGauges::default(),
+            is_stopping: Flag::default(),
             overflows: RateLimit::new(LOG_INTERVAL),
             refusals: RateLimit::new(LOG_INTERVAL),
             timeouts: RateLimit::new(LOG_INTERVAL),
@@ -270,7 +273,12 @@ impl ClientRegistry {
 
     /// Returns the readiness and the problems of the server.
     pub(crate) fn health(&self) -> Health {
-        Health::of(&self.server.client, &self.server.links, &self.findings, &self.next_start)
+        let Server { client, links, .. } = &self.server;
+        let mut health = Health::of(client, links, &self.findings, &self.next_start);
+        if let (Ok(role), true) = (&health.readiness, self.is_stopping.get()) {
+            health.readiness = Err(format!("{role}, but is stopping"));
+        }
+        health
     }
 
     /// Returns the time since the start.

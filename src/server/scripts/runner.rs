@@ -143,7 +143,7 @@ impl Runner {
 
     fn moment(&self) -> Moment {
         let store_time = self.store.time();
-        let bounds = self.clock.now(store_time);
+        let bounds = self.clock.now_for_leader(store_time);
         // The store never goes back in time, whatever the clocks say.
         let bounds = Stamp {
             earliest: bounds.earliest.max(store_time),

@@ -149,6 +149,60 @@ fn a_stop_answers_a_pipeline_that_arrives_in_pieces_of_any_length() {
 }
 
 #[test]
+fn a_stop_gives_no_error_to_a_client_that_only_reads() {
+    let key = "k".repeat(600);
+    let many_keys = Vec::from_iter((0..10_001).map(|key| key.to_string())).join(" ");
+    let rounds = [
+        format!("GET {key}; GET {key}"),
+        format!("WATCH {key}; GET {key}; WAITWATCH 50"),
+        format!("WATCH {key}; MULTI; GET {key}; EXEC"),
+        // This transaction is too long for a query, so it goes through the log.
+        format!("MULTI; EXISTS {many_keys}; EXEC"),
+    ];
+    for (number, round) in rounds.iter().enumerate() {
+        // If each piece ends within a command, the connection is never idle.
+        for overhang in [0, 5] {
+            let mut single = Threadless::start();
+            let client = single.connect();
+            let bytes = encode_all(round);
+            client.send(&bytes[..overhang]);
+            for piece in 0..20 {
+                if piece == 2 {
+                    single.server.stop_clients();
+                }
+                client.send(&[&bytes[overhang..], &bytes[..overhang]].concat());
+                single.pass(SECOND / 5);
+            }
+
+            let replies = client.replies();
+            let error = replies.iter().find(|reply| matches!(reply, Value::Error(_)));
+            assert_eq!(error, None, "round {number}, overhang {overhang}");
+            assert!(!replies.is_empty() && client.has_last_reply());
+        }
+    }
+}
+
+#[test]
+fn a_stop_answers_the_reads_behind_a_write_or_a_script_however_long_they_take() {
+    let reads = encode(&format!("GET {}", "k".repeat(1024))).repeat(2);
+    for write in ["INCR n", "EVAL return(1) 0"] {
+        let mut single = Threadless::start();
+        let client = single.connect();
+        client.send(&[&encode(write)[..], &reads].concat());
+        single.pass(SECOND / 2);
+        single.server.stop_clients();
+
+        // The connection is not idle again for more than a second.
+        client.send(&reads[..5]);
+        for _ in 0..8 {
+            client.send(&[&reads[5..], &reads[..5]].concat());
+            single.pass(SECOND / 2);
+        }
+        assert_eq!(client.replies().len(), 1 + 2 * 9, "{write}");
+    }
+}
+
+#[test]
 fn a_stop_waits_until_the_system_has_sent_the_replies() {
     let mut single = Threadless::start();
     let client = single.connect();

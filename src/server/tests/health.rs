@@ -52,6 +52,29 @@ fn failed_disk_is_reported() {
 }
 
 #[test]
+fn a_stopping_server_is_alive_but_not_ready() {
+    let mut cluster = Cluster::start(1);
+    let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
+    let http = Http::start(listener, &ClientSettings::default()).expect("it starts");
+    http.show(cluster.servers[0].as_ref().expect("it runs").watcher());
+    wait_until("it is ready", || get(http.address(), "/readyz").0 == "200");
+
+    // This client keeps the server in its grace period, for as long as it sends.
+    let mut client = cluster.connect(0);
+    client.ask("PING");
+    std::thread::scope(|scope| {
+        scope.spawn(|| cluster.stop_server(0));
+        wait_until("it is not ready", || {
+            client.send(&encode("PING"));
+            get(http.address(), "/readyz").0 == "503"
+        });
+        assert!(get(http.address(), "/readyz").1.ends_with("but is stopping\n"));
+        assert_eq!(["/healthz", "/metrics"].map(|path| get(http.address(), path).0), ["200"; 2]);
+        drop(client);
+    });
+}
+
+#[test]
 fn a_hung_driver_makes_a_server_unready_but_an_idle_one_does_not() {
     let (idle, cluster) = (Cluster::start(1), Cluster::start(1));
     idle.leader();

@@ -49,3 +49,24 @@ fn a_trickle_of_expiring_keys_delays_a_refusal_by_one_commit() {
         assert_eq!(single.syncs - before, 2);
     }
 }
+
+#[test]
+fn a_trickle_of_expiring_keys_delays_no_burst_of_writes() {
+    let mut single = Threadless::start();
+    let client = single.connect();
+    fill(&mut single, &client, 1..=5000);
+
+    // During each commit, enough keys expire for one more of these writes.
+    let before = single.syncs;
+    for key in 0..200 {
+        client.send(&encode(&format!("SET new:{key} v")));
+    }
+    let mut replies = Vec::new();
+    while replies.len() < 200 {
+        single.elapsed += SECOND / 1000;
+        single.step();
+        replies.extend(client.replies());
+    }
+    assert!(replies.iter().all(|reply| *reply == Value::OK || has_prefix(reply, "OOM")));
+    assert!(single.syncs - before < 20, "{} commits", single.syncs - before);
+}

@@ -1,7 +1,9 @@
 //! Tests WAITWATCH on servers on loopback.
 
 use crate::common::{Cluster, Connection, encode, has_prefix, pipeline, wait_until};
+use crate::threadless::{SECOND, Threadless};
 use quorate_kv::resp::Value;
+use std::time::Duration;
 
 fn wait_until_blocked(observer: &mut Connection, count: usize) {
     let field = format!("blocked_clients:{count}\r\n");
@@ -76,9 +78,32 @@ fn a_wait_outlasts_a_failover_but_not_its_client_or_its_server() {
     wait_until_blocked(&mut cluster.connect(other), 0);
     let [mut stopped, mut surviving] = [leader, follower].map(|place| waiter(&cluster, place));
     cluster.stop_server(leader);
-    assert!(stopped.receive().is_some_and(|reply| has_prefix(&reply, "TRYAGAIN ")));
+    assert_eq!(stopped.receive(), Some(Value::Integer(1)));
     cluster.leader();
     wait_until_blocked(&mut cluster.connect(follower), 1);
     assert_eq!(cluster.connect(other).ask("SET k 1"), Value::OK);
     assert_eq!(surviving.receive(), Some(Value::Integer(1)));
+}
+
+#[test]
+fn two_slow_checks_of_a_wait_share_one_request_timeout() {
+    const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+    let mut single = Threadless::start();
+    let client = single.connect();
+    // While keys keep expiring, each check needs a commit.
+    for time_to_live in (500..9_000).step_by(5) {
+        client.send(&encode(&format!("SET old:{time_to_live} v PX {time_to_live}")));
+    }
+    single.ask(&client, "WATCH k");
+
+    let end = single.elapsed + 2 * SECOND + REQUEST_TIMEOUT + SECOND / 10;
+    let sync_at = single.elapsed + 5 * SECOND;
+    client.send(&encode("WAITWATCH 2000"));
+    while single.elapsed < end {
+        single.is_disk_hung = single.elapsed != sync_at;
+        single.step();
+        single.elapsed += SECOND / 50;
+    }
+    let replies = client.replies();
+    assert!(matches!(&replies[..], [reply] if has_prefix(reply, "TRYAGAIN")), "{replies:?}");
 }

@@ -259,6 +259,7 @@ fn watch(
 ) -> Result<(), Failure> {
     let events = monitor::log_events(node.client().clone()).map_err(|error| no_thread(&error))?;
     monitor::watch(&node, max_memory, stop);
+    node.announce_stop();
     tracing::info!("stops");
     node.client().hand_over();
     let client = node.client().clone();

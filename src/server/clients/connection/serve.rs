@@ -106,6 +106,9 @@ impl<S: Stream> Connection<S> {
             match intake.next_command(&mut state, transport, permit, pipeline, account, context) {
                 Ok(command) => {
                     context.commands += 1;
+                    if state.may_have_written() {
+                        self.transport.on_write();
+                    }
                     if let Some(pause) = self.handle(command, context) {
                         return pause;
                     }
@@ -185,7 +188,11 @@ impl<S: Stream> Connection<S> {
                 return Ok(false);
             }
             if context.is_out_of_time() && self.running.is_between_batches() {
-                self.pipeline.stop();
+                // A library repeats the commands that a close cuts off, but none that are refused.
+                match self.transport.has_only_read(context.now) {
+                    true => self.transport.close_after_replies(),
+                    false => self.pipeline.stop(),
+                }
             }
             if !self.write_replies(context)? || self.transport.is_closing() {
                 return Ok(false);

@@ -17,7 +17,8 @@
 //!
 //! Step 1 waits for the end of a pipeline, because some libraries repeat all of it if one reply is
 //! missing. A single command or a short pipeline has arrived whole. So its client gets no refusals: it
-//! finds the connection closed, and its library reconnects.
+//! finds the connection closed, and its library reconnects. So does a client whose pipeline has only
+//! read so far, because repeating that does no harm.
 
 use std::mem;
 use std::time::{Duration, Instant};
@@ -32,19 +33,25 @@ pub(super) const STOP_RECHECK: Duration = Duration::from_millis(100);
 /// pieces, and a network carries larger packets.
 const SHORT_PIPELINE: usize = 1024;
 
-/// Tells whether a client may be in the middle of a pipeline, although its input is empty.
+/// Tells whether a client may be in the middle of a pipeline with a write, although its input is empty.
 #[derive(Default)]
 pub(super) struct PipelineWatch {
     /// The number of commands since the connection was last idle.
     commands: u64,
     /// The number of bytes since then.
     bytes: usize,
+    /// Whether one of these commands may write.
+    has_write: bool,
+    /// Whether they may continue a pipeline with a write.
+    is_continuation: bool,
     /// The last time at which it became idle after what may be a piece of a pipeline.
     pipelined_at: Option<Instant>,
 }
 
 impl PipelineWatch {
-    pub(super) fn on_input(&mut self, bytes: usize) {
+    pub(super) fn on_input(&mut self, bytes: usize, now: Instant) {
+        // Only the pause before a piece counts, however long the piece takes.
+        self.is_continuation |= self.may_continue(now);
         self.bytes = self.bytes.saturating_add(bytes);
     }
 
@@ -52,14 +59,22 @@ impl PipelineWatch {
         self.commands += 1;
     }
 
+    pub(super) fn on_write(&mut self) {
+        self.has_write = true;
+    }
+
+    /// Returns whether no command of the present pipeline may have written.
+    pub(super) fn has_only_read(&self, now: Instant) -> bool {
+        !self.has_write && !self.is_continuation && !self.may_continue(now)
+    }
+
     /// Notes that all commands have their replies, and that no further one has begun.
     pub(super) fn on_idle(&mut self, now: Instant) {
-        let has_several_commands = mem::take(&mut self.commands) > 1;
-        let is_long = mem::take(&mut self.bytes) >= SHORT_PIPELINE;
+        let PipelineWatch { commands, bytes, has_write, is_continuation, pipelined_at } =
+            mem::take(self);
         // Within a pipeline, a large command can be a piece by itself.
-        if is_long && (has_several_commands || self.may_continue(now)) {
-            self.pipelined_at = Some(now);
-        }
+        let is_piece = bytes >= SHORT_PIPELINE && (is_continuation || (has_write && commands > 1));
+        self.pipelined_at = if is_piece { Some(now) } else { pipelined_at };
     }
 
     /// Returns whether more of a pipeline may be in transit.

@@ -112,7 +112,7 @@ impl<S: Stream> Transport<S> {
                 if self.overflow.is_none() {
                     self.received_at = context.now;
                 }
-                self.pipelines.on_input(bytes.len());
+                self.pipelines.on_input(bytes.len(), context.now);
                 self.requests.feed(bytes);
             }
             ReadResult::Nothing => {}
@@ -137,6 +137,16 @@ impl<S: Stream> Transport<S> {
             self.pipelines.on_command();
         }
         Ok(request)
+    }
+
+    /// Notes that the last command may write.
+    pub(super) fn on_write(&mut self) {
+        self.pipelines.on_write();
+    }
+
+    /// Returns whether the client can safely repeat all of its present pipeline.
+    pub(super) fn has_only_read(&self, now: Instant) -> bool {
+        self.pipelines.has_only_read(now)
     }
 
     /// Returns the size of the replies that the socket has not taken, in bytes.
@@ -279,7 +289,7 @@ impl<S: Stream> Transport<S> {
         if buffers.has_room() {
             match self.socket.read(&mut context.arrived)? {
                 ReadResult::Bytes(bytes) => {
-                    self.pipelines.on_input(bytes.len());
+                    self.pipelines.on_input(bytes.len(), context.now);
                     self.backlog.push(bytes);
                 }
                 ReadResult::Nothing => return Ok(Next::Wait),

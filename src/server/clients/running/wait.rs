@@ -1,8 +1,9 @@
 //! A `WAITWATCH` that is under way.
 //!
 //! **The promise: only a linearizable read decides a wait.** It ends with 1 if such a *check* finds
-//! a change, and with 0 if a check that was sent after the timeout finds none. Every other end is
-//! an error.
+//! a change, and with 0 if a check that was sent after the timeout finds none. A stop of the server
+//! voids the watch, so it also gives 1, which only tells the client to read again. Every other end is
+//! an error, and comes within one request timeout after the timeout of the wait.
 //!
 //! Between its checks, the wait sleeps until the [waiters](crate::clients::waiters) of its thread
 //! call for the next one.
@@ -130,6 +131,10 @@ impl RunningWait {
     ) -> Result<Step, Value> {
         let watched = self.unchanged_keys(last_check, account.buffers_mut(), caller, context)?;
         self.is_final = context.now >= self.until;
+        if self.is_final && last_check.is_some() {
+            // The check that was under way at the timeout has used a part of the time for this one.
+            account.time().set_spent(context.now - self.until);
+        }
         if !self.is_final && context.waiters.has(self.slot) {
             return Ok(Step::Asleep);
         }
@@ -168,9 +173,12 @@ impl RunningWait {
             }
         };
 
+        if context.is_stopping {
+            return Err(Value::Integer(1));
+        }
         // The budget takes the memory of a transaction back by resetting its size.
         let has_lost_memory = buffers.transaction() < watched.memory();
-        if has_lost_memory || caller.is_leaving() || context.is_stopping {
+        if has_lost_memory || caller.is_leaving() {
             return Err(Value::Error(WAIT_ENDED.into()));
         }
         if is_new || last_check.is_some() {
