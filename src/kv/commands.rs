@@ -204,7 +204,8 @@ pub fn parse_request(
     };
     state.transaction.watches.may_retry &=
         matches!(parsed, Ok(Typed::Read(Question::Watch(_)) | Typed::Plain(Parsed::Reply(_))));
-    state.may_have_written = parsed.as_ref().is_ok_and(may_write);
+    let has_queued_write = state.transaction.queue.as_ref().is_some_and(|queue| queue.has_writes);
+    state.may_have_written = has_queued_write || parsed.as_ref().is_ok_and(may_write);
     let problem = match parsed {
         Ok(typed) if is_permitted(&typed, state.access.right) => return seal(typed, now),
         Ok(_) => READ_ONLY,

@@ -503,3 +503,27 @@ fn suddenly_larger_values_of_many_connections_do_not_pile_up_on_slow_disks() {
         assert_eq!(error, None, "after a value of {earlier_length:?} bytes");
     }
 }
+
+/// Another leader could replace that entry, and would then get a read that its version lacks.
+#[test]
+fn no_batch_is_mixed_before_the_version_is_committed() {
+    let sync = Span::exactly(50 * MILLISECOND);
+    let mut simulation = Simulation::new(Plan { clients: 0, sync, ..calm_plan() });
+    simulation.world.start_all().expect("all servers start");
+    let is_rising = |simulation: &Simulation| {
+        let cluster = &simulation.world.machines[0].status().expect("it runs").cluster;
+        cluster.membership.version >= versions::CARRIED_READS && !cluster.is_committed
+    };
+    pass(&mut simulation, 100 * MILLISECOND);
+    while !is_rising(&simulation) {
+        assert!(simulation.world.now < 5 * SECOND, "the version does not rise");
+        pass(&mut simulation, MILLISECOND);
+    }
+
+    for is_carried in [false, true] {
+        ask(&mut simulation, 0, &["INCR n", "GET n"]);
+        let log = simulation.world.committed.lock();
+        let mut commands = log.entries.iter().filter_map(|entry| entry.command.as_ref());
+        assert_eq!(commands.any(is_carried_read), is_carried);
+    }
+}

@@ -102,6 +102,9 @@ impl<M: Replicated> Transport for PeerTransport<M> {
 
     fn cluster_changed_with(&mut self, cluster: &Arc<ClusterStatus>, retired: &RetiredIds) {
         self.links.cluster_version.set(cluster.membership.version.into());
+        if cluster.is_committed {
+            self.links.committed_version.set(cluster.membership.version.into());
+        }
         self.links.members.set(cluster.membership.configuration.members().len() as u64);
         if let Some(index) = retired.removal_of(self.links.id) {
             self.links.removed_at.lock().get_or_insert(index);

@@ -86,7 +86,7 @@ impl<S: Stream> Connection<S> {
 
     /// Parses commands until a batch starts or the input ends.
     fn parse_commands(&mut self, context: &mut LoopContext) -> Pause {
-        let version = context.registry.server.links.cluster_version();
+        let version = context.registry.server.links.committed_version();
         self.pipeline.allow_mixing(version >= versions::CARRIED_READS);
         if let Some(pause) = self.handle_waiting(context) {
             return pause;
@@ -189,7 +189,7 @@ impl<S: Stream> Connection<S> {
             }
             if context.is_out_of_time() && self.running.is_between_batches() {
                 // A library repeats the commands that a close cuts off, but none that are refused.
-                match self.transport.has_only_read(context.now) {
+                match self.transport.has_only_read() {
                     true => self.transport.close_after_replies(),
                     false => self.pipeline.stop(),
                 }

@@ -40,10 +40,10 @@ pub(super) struct PipelineWatch {
     commands: u64,
     /// The number of bytes since then.
     bytes: usize,
-    /// Whether one of these commands may write.
-    has_write: bool,
-    /// Whether they may continue a pipeline with a write.
+    /// Whether they began so soon after a piece of a pipeline that they may continue it.
     is_continuation: bool,
+    /// Whether a command may write: one of these, or one of the pipeline that they continue.
+    has_write: bool,
     /// The last time at which it became idle after what may be a piece of a pipeline.
     pipelined_at: Option<Instant>,
 }
@@ -51,7 +51,10 @@ pub(super) struct PipelineWatch {
 impl PipelineWatch {
     pub(super) fn on_input(&mut self, bytes: usize, now: Instant) {
         // Only the pause before a piece counts, however long the piece takes.
-        self.is_continuation |= self.may_continue(now);
+        if self.bytes == 0 {
+            self.is_continuation = self.has_recent_piece(now);
+            self.has_write &= self.is_continuation;
+        }
         self.bytes = self.bytes.saturating_add(bytes);
     }
 
@@ -63,22 +66,27 @@ impl PipelineWatch {
         self.has_write = true;
     }
 
-    /// Returns whether no command of the present pipeline may have written.
-    pub(super) fn has_only_read(&self, now: Instant) -> bool {
-        !self.has_write && !self.is_continuation && !self.may_continue(now)
+    /// Returns whether no command of the last pipeline may have written.
+    pub(super) fn has_only_read(&self) -> bool {
+        !self.has_write
     }
 
     /// Notes that all commands have their replies, and that no further one has begun.
     pub(super) fn on_idle(&mut self, now: Instant) {
-        let PipelineWatch { commands, bytes, has_write, is_continuation, pipelined_at } =
-            mem::take(self);
+        let has_several_commands = mem::take(&mut self.commands) > 1;
+        let is_long = mem::take(&mut self.bytes) >= SHORT_PIPELINE;
         // Within a pipeline, a large command can be a piece by itself.
-        let is_piece = bytes >= SHORT_PIPELINE && (is_continuation || (has_write && commands > 1));
-        self.pipelined_at = if is_piece { Some(now) } else { pipelined_at };
+        if is_long && (has_several_commands || self.is_continuation) {
+            self.pipelined_at = Some(now);
+        }
     }
 
-    /// Returns whether more of a pipeline may be in transit.
+    /// Returns whether more of a pipeline with a write may be in transit.
     pub(super) fn may_continue(&self, now: Instant) -> bool {
+        self.has_write && self.has_recent_piece(now)
+    }
+
+    fn has_recent_piece(&self, now: Instant) -> bool {
         self.pipelined_at.is_some_and(|pipelined_at| now < pipelined_at + IN_TRANSIT)
     }
 }

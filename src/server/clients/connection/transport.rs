@@ -145,8 +145,8 @@ impl<S: Stream> Transport<S> {
     }
 
     /// Returns whether the client can safely repeat all of its present pipeline.
-    pub(super) fn has_only_read(&self, now: Instant) -> bool {
-        self.pipelines.has_only_read(now)
+    pub(super) fn has_only_read(&self) -> bool {
+        self.pipelines.has_only_read()
     }
 
     /// Returns the size of the replies that the socket has not taken, in bytes.

@@ -24,6 +24,11 @@ fn listen(address: &str) -> TcpListener {
     TcpListener::bind(address).expect("the port is free")
 }
 
+/// Listens at a port that no outgoing connection can take while its server is stopped.
+fn listen_anew() -> TcpListener {
+    listen(&format!("127.0.0.1:{}", quorate_support::free_ports(1)[0]))
+}
+
 /// Several servers, which can be stopped and started again.
 pub(crate) struct Cluster {
     pub(crate) disks: Vec<Disk<LogCommand>>,
@@ -63,7 +68,7 @@ impl Cluster {
         configure: fn(&mut Config),
     ) -> Cluster {
         let listeners: Vec<(TcpListener, TcpListener)> =
-            (0..count).map(|_| (listen("127.0.0.1:0"), listen("127.0.0.1:0"))).collect();
+            (0..count).map(|_| (listen_anew(), listen_anew())).collect();
         let address = |listener: &TcpListener| listener.local_addr().expect("it is bound");
         let mut cluster = Cluster {
             disks: (0..count).map(|_| Disk::new()).collect(),
