@@ -1,6 +1,5 @@
 //! Lines of text, in which all files and connections of this crate are written.
 
-use serde::Serialize;
 use std::fs::{File, TryLockError};
 use std::io::{self, BufRead, Write};
 
@@ -31,11 +30,6 @@ pub(crate) fn read(reader: impl BufRead, limit: usize) -> io::Result<Line> {
 /// Writes a text and its newline together, so that the lines of two writers do not mix.
 pub(crate) fn write(mut writer: impl Write, text: &str) -> io::Result<()> {
     writer.write_all(format!("{text}\n").as_bytes())
-}
-
-/// Writes a value as one line of JSON.
-pub(crate) fn write_json(writer: impl Write, value: &impl Serialize) -> io::Result<()> {
-    write(writer, &serde_json::to_string(value)?)
 }
 
 /// Writes a line to standard error. Unlike `eprintln!`, it does not panic if nobody reads that.
