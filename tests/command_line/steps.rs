@@ -103,7 +103,8 @@ fn a_kind_of_step_that_never_happened_is_named() {
         assert_eq!(run.stdout.matches("warning").count(), 1, "{}", run.stdout);
     }
 
-    let run = show(&mut session, "--model pair --transfers 1 --max-term 1", questions[0].0);
+    let run =
+        show(&mut session, "--model pair --crashes 0 --transfers 1 --max-term 1", questions[0].0);
     must_say(&run, 1, "asks about TimeoutNowRequest");
 
     session.write("never.tla", format!("Never(i) == ~({})", questions[0].0));
