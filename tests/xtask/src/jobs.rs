@@ -1,6 +1,6 @@
 //! Runs commands side by side, so that some compute while others wait.
 //!
-//! The output of a command appears in one piece when it ends.
+//! The output of a command appears when it ends: all of it after a failure, and otherwise its verdict.
 
 use crate::commands::{forget_package, run_command, shown};
 use crate::tally::{HarnessCounts, Tally};
@@ -39,17 +39,47 @@ impl Job {
         run_command(&self.name, &mut self.command)
     }
 
-    /// Runs the command, prints its output, and counts its tests.
+    /// Runs the command, prints its result, and counts its tests.
     pub(crate) fn run(self) -> Tally {
         let Job { name, command } = self;
         println!("== starts {name}");
         let begun = Instant::now();
         let (succeeded, output) = capture(&name, command);
-        println!("== {name}\n{output}== took {:.1} s", begun.elapsed().as_secs_f64());
+        let shown = if succeeded { verdicts_and_warnings(&output) } else { output.clone() };
+        println!("== {name}\n{shown}== took {:.1} s", begun.elapsed().as_secs_f64());
         let mut counts = HarnessCounts::default();
         output.lines().for_each(|line| counts.read(line));
         counts.finish(&name, succeeded)
     }
+}
+
+/// Returns the lines of a passed job that give a verdict or warn, with the lines that continue them.
+fn verdicts_and_warnings(output: &str) -> String {
+    let indentation = |line: &str| line.len() - line.trim_start().len();
+    let mut kept = String::new();
+    // The indentation of the last line that was wanted, while deeper lines follow it.
+    let mut open: Option<usize> = None;
+
+    for line in output.lines() {
+        let first_word = line.trim_start().split([' ', ':']).next().unwrap_or_default();
+        let is_verdict = line.starts_with("test result: ")
+            || line.starts_with(first_word)
+                && first_word.len() > 3
+                && first_word.chars().all(|letter| letter.is_ascii_uppercase());
+        let is_warning = ["warning", "vacuous", "unchecked", "unjudged"].contains(&first_word);
+        // The rows under a verdict have a label, and at least two blanks after it.
+        let is_row = line.trim_start().contains("  ") && indentation(line) <= 2;
+
+        if is_verdict || is_warning {
+            open = Some(indentation(line));
+        } else if is_row || open.is_some_and(|above| indentation(line) <= above) {
+            open = None;
+        }
+        if open.is_some() {
+            kept += &format!("{line}\n");
+        }
+    }
+    kept
 }
 
 /// Returns whether a command succeeds, and its standard output and error. Says so if the command
@@ -108,4 +138,27 @@ fn each_job_runs_and_failures_keep_their_output() {
     let tally = run(vec![job("echo $((6 * 7)) >&2; false"), job(harness), missing, job("true")]);
     assert_eq!((tally.passed, tally.failed), (4, 2));
     assert!(tally.failures.iter().any(|failure| failure.ends_with("\n    42")), "{tally:?}");
+}
+
+#[test]
+fn a_passed_job_keeps_only_its_verdicts_and_warnings() {
+    let lines = [
+        (false, "   Compiling quorate v0.1.8"),
+        (true, "warning: unused import"),
+        (true, " --> src/lib.rs:5:30"),
+        (false, "test a::b ... ok"),
+        (true, "test result: ok. 1 passed; 0 failed"),
+        (true, "EXHAUSTED: every property holds in all states within the bounds, but no"),
+        (true, "  leader was elected"),
+        (false, "  model      pair: servers 2,"),
+        (false, "             terms to 1"),
+        (true, "  unjudged   no run had a case for these rules:"),
+        (true, "             quota"),
+        (false, "  took       3.7 s"),
+    ];
+    let text = |only_kept: bool| -> String {
+        let wanted = lines.iter().filter(|(is_kept, _)| *is_kept || !only_kept);
+        wanted.map(|(_, line)| format!("{line}\n")).collect()
+    };
+    assert_eq!(verdicts_and_warnings(&text(false)), text(true));
 }

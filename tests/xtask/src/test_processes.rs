@@ -92,13 +92,9 @@ impl<'a> Test<'a> {
 }
 
 impl Finished<'_> {
-    /// Returns one line, and after a failure the output of the test.
+    /// Returns the name and the output of a test that has failed.
     pub(crate) fn shown(&self) -> String {
-        let Finished { test: Test { name, .. }, tally, cpu_seconds, output } = self;
-        match tally.failed {
-            0 => format!("test {name} ... ok, {cpu_seconds:.2} CPU seconds\n"),
-            _ => format!("test {name} ... FAILED\n{output}\n"),
-        }
+        format!("test {} ... FAILED\n{}\n", self.test.name, self.output)
     }
 }
 
