@@ -5,7 +5,7 @@ use quorate_proofs::solver::{Limits, Solver};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Prove the protocol for any number of servers with z3 or cvc5
+/// Prove the abstract protocol, not the core, for any cluster size with z3 or cvc5
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct ProveArguments {
     /// Protocol description to prove; not with --mutation [default: the built-in one]
