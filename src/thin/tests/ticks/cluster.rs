@@ -7,9 +7,8 @@ use quorate_thin::log_writer::Batch;
 use quorate_thin::queue::Queue;
 use quorate_thin::server::TIMEOUTS;
 use quorate_thin::store::{Answer, Command};
-use std::cell::RefCell;
 use std::collections::VecDeque;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard};
 
 /// Three servers with the timeouts of real ones. Their indices begin at 0.
 pub(crate) struct Cluster {
@@ -39,19 +38,32 @@ struct Disk {
     log: Log<Command>,
 }
 
-/// The environment of a driver: its last state, and the messages of its current event.
-#[derive(Clone)]
-struct Observer(Rc<RefCell<(State<Command>, Vec<Envelope<Command>>)>>);
+/// The environment of a driver.
+#[derive(Clone, Default)]
+struct Observer(Arc<Mutex<Seen>>);
+
+#[derive(Default)]
+struct Seen {
+    term: Term,
+    leads: bool,
+    /// The messages of the current event.
+    sent: Vec<Envelope<Command>>,
+}
+
+impl Observer {
+    fn seen(&self) -> MutexGuard<'_, Seen> {
+        self.0.lock().unwrap()
+    }
+}
 
 impl Environment for Observer {
     fn observe(&mut self, state: &State<Command>, _: &Effects<Command>) {
-        // No test reads a long log, and copying one would take most of the time.
-        let seen = &mut self.0.borrow_mut().0;
-        (seen.current_term, seen.role) = (state.current_term, state.role.clone());
+        let mut seen = self.seen();
+        (seen.term, seen.leads) = (state.current_term, state.role.is_leader());
     }
 
     fn send(&mut self, message: Envelope<Command>) {
-        self.0.borrow_mut().1.push(message);
+        self.seen().sent.push(message);
     }
 }
 
@@ -80,17 +92,17 @@ impl Server {
         let configuration = Configuration::new((0..3).map(id).collect()).unwrap();
         let state =
             State::recover(id(server), configuration, disk.term, disk.voted_for, disk.log.clone());
-        let observer = Observer(Rc::new(RefCell::new((state.clone(), Vec::new()))));
+        let observer = Observer::default();
         let driver = Driver::new(TIMEOUTS, observer.clone(), state);
         Server { driver, observer, disk, writing: None, sync: 0, is_cut_off: false }
     }
 
     pub(crate) fn leads(&self) -> bool {
-        self.observer.0.borrow().0.role.is_leader()
+        self.observer.seen().leads
     }
 
     pub(crate) fn term(&self) -> Term {
-        self.observer.0.borrow().0.current_term
+        self.observer.seen().term
     }
 }
 
@@ -200,7 +212,7 @@ impl Cluster {
             let other = server.writing.replace((self.now, batch));
             assert!(other.is_none(), "the log writer gets one batch at a time");
         }
-        for message in server.observer.0.borrow_mut().1.drain(..) {
+        for message in server.observer.seen().sent.drain(..) {
             self.sent.push((self.now, message.clone()));
             self.in_flight.push_back(message);
         }
