@@ -3,8 +3,8 @@
     python rolling_restart.py PORT PORT PORT
 
 The library repeats a whole pipeline if its connection ends before the last reply. The counter must
-still equal the successful replies, plus at most those in doubt. A client that only reads must get no
-error from a server. The requests to the test are those of redis_py.py.
+still equal the successful replies, plus at most those in doubt. A client that only reads must get
+no error from a server. The requests to the test are those of redis_py.py.
 """
 
 import sys
