@@ -42,7 +42,7 @@ fn extend_with_a_wrong_clock(reaches_the_third_server: bool) -> [Value; 2] {
         let cut = FaultKind::CutLink { peer: LAGGING, is_two_way: true };
         begin(&mut simulation, cut, 1 - leader, 60);
     }
-    while !simulation.world.machines[LAGGING].status().is_some_and(|it| it.leader.is_some()) {
+    while simulation.world.machines[LAGGING].status().is_none_or(|it| it.leader.is_none()) {
         pass(&mut simulation, 10 * MILLISECOND);
     }
 
