@@ -184,10 +184,15 @@ mod tests {
         let (at, length) = (simulation.world.now, 17 * MILLISECOND);
         let kind = FaultKind::CannotSend;
         simulation.begin_fault(Fault { number: 1, at, length, kind, server: leader });
-        simulation.run_until(at + length + 2 * SECOND).expect("no violation");
+        simulation.run_until(at + length + 2 * SECOND + MILLISECOND).expect("no violation");
         assert_eq!(reported(&simulation.world.machines[leader]), [], "the attempt was not lost");
 
-        simulation.run_until(at + length + time_to_report() + SECOND).expect("no violation");
+        // The check must hold at each moment, and not only at its ticks.
+        for now in (at + length + 2 * SECOND..at + 4 * SECOND).step_by(MILLISECOND as usize) {
+            simulation.run_until(now).expect("no violation");
+            simulation.world.now = simulation.world.now.max(now);
+            check_reports(&simulation.world, &mut simulation.coverage).expect("no violation");
+        }
         assert_eq!(due_report(&simulation.world), Some((leader, server_id(follower))));
         assert_judged(&simulation, Rule::RollbackReports);
     }
