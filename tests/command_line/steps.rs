@@ -119,6 +119,11 @@ fn a_kind_of_step_that_never_happened_is_named() {
         must_say(&run, 0, "Never asks about TimeoutNowRequest");
     }
 
+    // The condition of `--until` has this name too.
+    session.write("until.tla", format!("Until(i) == ~({})", questions[0].0));
+    let run = session.run("check pair --crashes 0 --invariant until.tla");
+    must_say(&run, 0, "Until asks about TimeoutNowRequest");
+
     session.write("two.tla", format!("Never(i) == ~({})\nMute(i) == sent = {{}}", questions[0].0));
     let run = session.run("check pair --crashes 0 --invariant two.tla --continue");
     must_say(&run, 1, "EXHAUSTED Never warning: Never asks about TimeoutNowRequest");
