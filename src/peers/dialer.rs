@@ -436,7 +436,8 @@ impl Dialer {
         self.answered_ip = ip.and_then(|ip| AnsweredIp::new(&self.address, ip));
         self.answers.set_limit(reverse_channel::MAX_FRAME);
         let (address, announced) = (self.address.clone(), who.member.addresses);
-        let (incarnation, version) = (who.incarnation, who.version);
+        let incarnation = who.incarnation;
+        let version = who.version;
         let answer = Answer { address, announced, is_advertised, incarnation, version };
         peer.addresses().note_answer(answer);
         let (now, timings) = (context.now, &context.peers.config.timings);

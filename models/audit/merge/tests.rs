@@ -381,23 +381,36 @@ fn custom_properties_see_the_true_indices_and_every_restart() {
     }
 }
 
+/// Returns three voters and the learner n4, whose promotion only the leader n1 has stored.
+pub(super) fn with_promotion_only_on_n1(
+    directory: &Directory,
+    parameters: Parameters,
+) -> RecordedCluster {
+    let setup = Setup { voters: 3, ..servers(4, parameters) };
+    let mut cluster = recorded(directory, setup, UNLIMITED);
+    cluster.elect_first();
+
+    let next = setup.configuration().with_learner(n(4)).expect("a new server");
+    cluster.perform(&Action::Change { server: n(1), next });
+    cluster.write(1);
+
+    let next = servers(4, parameters).configuration();
+    cluster.perform(&Action::Change { server: n(1), next });
+    cluster.settle_with(|_| false);
+    cluster
+}
+
 #[test]
 fn learner_in_a_recording_of_version_1_never_stands() {
     for (pre_vote, term) in [(true, Term(2)), (false, Term(3))] {
         let directory = Directory::new(&format!("learner-{pre_vote}"));
         let parameters = Parameters { pre_vote, ..Parameters::default() };
-        let setup = Setup { voters: 3, ..servers(4, parameters) };
-        let mut cluster = recorded(&directory, setup, UNLIMITED);
-        cluster.elect_first();
-        // Only n1 stores the promotion of n4. It misses the election of n2, and then asks n4.
-        let next = setup.configuration().with_learner(n(4)).expect("a new server");
-        cluster.perform(&Action::Change { server: n(1), next });
-        cluster.write(1);
-        let next = servers(4, parameters).configuration();
-        cluster.perform(&Action::Change { server: n(1), next });
-        cluster.settle_with(|_| false);
+        let mut cluster = with_promotion_only_on_n1(&directory, parameters);
+        // n1 misses the election of n2, and then asks n4.
         for (candidate, receivers) in [(2, &[2, 3, 4][..]), (1, &[][..]), (1, &[4][..])] {
-            setup.ids().for_each(|server| cluster.perform(&Action::Crash { server, keep: 0 }));
+            for server in (1..=4).map(n) {
+                cluster.perform(&Action::Crash { server, keep: 0 });
+            }
             cluster.perform(&Action::ElectionTimeout(n(candidate)));
             cluster.settle_with(|to| receivers.iter().any(|number| n(*number) == to));
         }

@@ -1,8 +1,10 @@
 //! Tests the audit of recordings in which the runtime has repeated a vote request.
 
-use super::tests::{UNLIMITED, files, is_whole, recorded, report, servers};
+use super::tests::{
+    UNLIMITED, files, is_whole, recorded, report, servers, with_promotion_only_on_n1,
+};
 use crate::testing::{Directory, RecordedCluster, n};
-use quorate_cluster::{Action, Envelope, Setup};
+use quorate_cluster::{Action, Envelope};
 use quorate_core::{Input, Message, Parameters};
 use std::fs;
 
@@ -92,17 +94,9 @@ fn no_end_of_a_recording_turns_a_repeated_request_into_a_violation() {
 #[test]
 fn a_standing_learner_repeats_its_request_in_the_step_that_ends_its_candidacy() {
     let directory = Directory::new("repeated-by-learner");
-    let parameters = Parameters::default();
-    let setup = Setup { voters: 3, ..servers(4, parameters) };
-    let mut cluster = recorded(&directory, setup, UNLIMITED);
+    let mut cluster = with_promotion_only_on_n1(&directory, Parameters::default());
 
-    // Only n1 stores the promotion of n4, and it misses the election of n2.
-    cluster.elect_first();
-    let next = setup.configuration().with_learner(n(4)).expect("a new server");
-    cluster.perform(&Action::Change { server: n(1), next });
-    cluster.write(1);
-    cluster.perform(&Action::Change { server: n(1), next: servers(4, parameters).configuration() });
-    cluster.settle_with(|_| false);
+    // n1 misses the election of n2.
     (1..=4).for_each(|server| cluster.crash(server));
     cluster.perform(&Action::ElectionTimeout(n(2)));
     cluster.settle_with(|server| server != n(1));

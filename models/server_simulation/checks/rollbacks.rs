@@ -181,7 +181,8 @@ mod tests {
         simulation.run_for(AGE - 8 * MILLISECOND).expect("no violation");
 
         // The follower restarts during this short cut.
-        let (at, length) = (simulation.world.now, 17 * MILLISECOND);
+        let at = simulation.world.now;
+        let length = 17 * MILLISECOND;
         let kind = FaultKind::CannotSend;
         simulation.begin_fault(Fault { number: 1, at, length, kind, server: leader });
         simulation.run_until(at + length + 2 * SECOND + MILLISECOND).expect("no violation");

@@ -54,7 +54,10 @@ impl Finished<'_> {
     /// Returns a check in which the selected built-in property meets the subject that this one lacks.
     pub(super) fn with_subject(&self) -> Option<String> {
         let property = self.arguments.property?;
-        let subject = self.missing_subject().filter(|_| subject_of(property).is_some())?;
+        let subject = subject_of(property)?;
+        if self.missing_subject() != Some(subject) {
+            return None;
+        }
         if subject == Subject::LEADER {
             // The property may need the other options, such as `--refinement yes`.
             return (self.bounds().elections == 0)

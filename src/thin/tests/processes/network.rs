@@ -37,7 +37,8 @@ pub(crate) fn cut(cluster: &Cluster, links: &[[usize; 2]]) {
     run("nft", "add table inet cut");
     run("nft", "add chain inet cut input { type filter hook input priority 0 ; }");
     for [from, to] in links {
-        let (address, port) = (address_for(*from), cluster.ports[*to].peers);
+        let address = address_for(*from);
+        let port = cluster.ports[*to].peers;
         run("nft", &format!("add rule inet cut input ip daddr {address} tcp dport {port} drop"));
     }
 }

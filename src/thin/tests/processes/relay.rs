@@ -32,7 +32,8 @@ impl Relay {
                 let number = relay.0.connections.fetch_add(1, Ordering::SeqCst);
                 let ends = Arc::new([sender, receiver]);
                 for from in 0..2 {
-                    let (relay, ends) = (relay.clone(), Arc::clone(&ends));
+                    let relay = relay.clone();
+                    let ends = Arc::clone(&ends);
                     thread::spawn(move || relay.carry(number, &ends[from], &ends[1 - from]));
                 }
             }
@@ -44,7 +45,7 @@ impl Relay {
         *self.0.time_per_byte.lock().unwrap() = Duration::from_secs(1) / bytes_per_second;
     }
 
-    /// Lets each open connection accept writes for ever, but deliver nothing, not even its end.
+    /// Lets each open connection accept writes forever, but deliver nothing, not even its end.
     pub(crate) fn lose_open_connections(&self) {
         self.0.lost.store(self.connections(), Ordering::SeqCst);
     }

@@ -75,7 +75,8 @@ impl Client {
     pub(crate) fn answer(&self) -> Option<Answer> {
         // The queue has room for one item, and cannot be read without waiting.
         let was_empty = self.0.push_or_drop(Answer::Done);
-        self.0.pop().filter(|_| !was_empty)
+        let item = self.0.pop();
+        if was_empty { None } else { item }
     }
 }
 

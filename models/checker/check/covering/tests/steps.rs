@@ -59,7 +59,8 @@ fn reduced_searches(bounds: &Bounds, custom: &Properties) -> [(&'static str, Rep
     let depth_first = in_memory(&Options { search: Search::Dfs, ..options.clone() });
     let breadth_first = in_memory(&Options { search: Search::Bfs, threads: 2, ..options.clone() });
 
-    let (scope, reduce) = (Scope::new(*bounds), FastModel::forgetting_old_votes);
+    let scope = Scope::new(*bounds);
+    let reduce = FastModel::forgetting_old_votes;
     let covering = run_phases(&scope, &options, custom, None, 0, reduce, &mut |_| {});
 
     let name = format!("quorate-steps-{}-{:?}", process::id(), thread::current().id());
@@ -105,12 +106,15 @@ fn until(condition: &str) -> Properties {
 fn must_agree(bounds: Bounds, types: &[&str], replies: &[&str]) {
     let plain = Options { mode: Mode::Plain, ..options() };
     let plain_search = |custom: &Properties| check_with(&bounds, &plain, custom, &mut |_| {});
-    let (mut reached, mut unreachable) = (0, Vec::new());
+    let mut reached = 0;
+    let mut unreachable = Vec::new();
 
     for (number, condition) in conditions(types, replies).into_iter().enumerate() {
         // The searches remember the verdict of a step property, which reads only its own server.
-        let property = Properties::parse(&format!("Never(i) == ~({condition})")).ok();
-        let custom = property.filter(|_| number % 2 == 0).unwrap_or_else(|| until(&condition));
+        let custom = match Properties::parse(&format!("Never(i) == ~({condition})")) {
+            Ok(property) if number % 2 == 0 => property,
+            _ => until(&condition),
+        };
 
         let reports = reduced_searches(&bounds, &custom);
         let answer = is_reached(&reports[0].1);
