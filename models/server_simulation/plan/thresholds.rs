@@ -57,6 +57,8 @@ pub(crate) struct Thresholds {
     pub(crate) budget: Option<Budget>,
     /// The newest cluster version that the previous release knows.
     pub(crate) old_version: u16,
+    /// Whether the connections of that release are as old. Only tests choose this.
+    pub(crate) has_old_connections: bool,
     /// The maximum number of sessions.
     pub(crate) sessions: Option<usize>,
     /// The maximum number of replies in a session, and their maximum size in all sessions.

@@ -3,7 +3,7 @@
 
 use crate::plan::{FaultKind, Plan};
 use crate::run::Simulation;
-use crate::testing::{ask, begin, calm_plan, pass, started};
+use crate::testing::{ask, begin, calm_plan, pass};
 use crate::time::{MILLISECOND, SECOND, Span, Time};
 use quorate_kv::resp::Value;
 use quorate_runtime::versions;
@@ -71,7 +71,11 @@ fn script_has_the_right_time_if_a_majority_of_the_clocks_agrees() {
 fn scripts_have_a_clock_in_a_cluster_of_old_servers() {
     let old_version = versions::TIME_BOUNDS - 1;
     let plan = Plan { clients: 0, upgrade_at: Some(Time::MAX), old_version, ..calm_plan() };
-    let (mut simulation, leader) = started(plan);
+    let mut simulation = Simulation::new(plan);
+    simulation.world.thresholds.has_old_connections = true;
+    simulation.world.start_all().expect("all servers start");
+    simulation.run_until(3 * SECOND).expect("no violation");
+    let leader = simulation.world.leader().expect("a leader");
     ask(&mut simulation, leader, &["SET k v PX 60000"]);
 
     for server in 0..3 {

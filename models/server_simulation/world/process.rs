@@ -233,6 +233,9 @@ impl Process {
         let release = settings.release;
         let own = Settings { cluster, id, addresses, peers, incarnation };
         let mut me = own.identity(&held).map_err(|why| why.to_string())?;
+        if release == Release::Previous && thresholds.has_old_connections {
+            me.version = thresholds.old_version;
+        }
         if let Some(founders) = founders.clone().filter(|_| !me.has_started()) {
             // As if a member of the cluster had answered the request to join.
             for stage in [Joining::Recorded(founders.clone()), Joining::Started(founders)] {
