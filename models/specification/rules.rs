@@ -3,7 +3,8 @@
 //! A check that asks the core what a quorum is repeats each bug of that answer. So the checks read
 //! only the data of the core: the sets of a configuration, the entries and the snapshot of a log,
 //! and the fields of a state. They take every decision from this module, and a test in
-//! `tests/architecture` keeps it so. Code that only chooses actions may ask the core.
+//! `tests/architecture` keeps it so. Code that only chooses actions may ask the core. So the check of
+//! recovery asks it whether a server stands whose membership is not yet committed.
 
 use quorate_core::{
     Configuration, Index, Log, LogPosition, Membership, ServerId, ServerSet, State, Term,
@@ -28,6 +29,11 @@ pub fn all_voters(configuration: &Configuration) -> ServerSet {
 /// Returns the voters and the learners.
 pub fn members(configuration: &Configuration) -> ServerSet {
     all_voters(configuration).iter().chain(configuration.learners().iter()).collect()
+}
+
+/// Returns whether a server is a voter or a learner.
+pub fn has_member(configuration: &Configuration, server: ServerId) -> bool {
+    members(configuration).contains(server)
 }
 
 /// Returns whether more than half of each set of voters `agrees` [Ongaro14 §3.4, §4.3].

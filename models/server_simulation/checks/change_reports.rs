@@ -9,6 +9,7 @@ use crate::world::claims::Answer;
 use crate::world::committed::Prefix;
 use quorate_core::{Index, Membership, ServerId, Successor};
 use quorate_runtime::{ChangeProgress, ClusterStatus, MemberChange, OperatorRequest};
+use quorate_specification::rules;
 
 /// Checks the answer of a server to a request of the operator.
 pub(crate) fn check_answer(
@@ -40,7 +41,7 @@ pub(crate) fn check_status(
         return untrue(format!("the servers {shown} as committed at index {}", cluster.index));
     }
     if let Some(index) = removed
-        && committed_at(index).is_none_or(|committed| committed.has_member(server))
+        && committed_at(index).is_none_or(|committed| rules::has_member(&committed, server))
     {
         return untrue(format!("that it was removed at index {index}"));
     }
@@ -74,13 +75,13 @@ fn is_complete(change: &MemberChange, membership: &Membership) -> bool {
     let configuration = membership.configuration;
     match change {
         MemberChange::Add(new) => {
-            configuration.has_member(new.id) && membership.member(new.id) == Some(new)
+            rules::has_member(&configuration, new.id) && membership.member(new.id) == Some(new)
         }
         MemberChange::Promote(id) => configuration.voters().contains(*id),
         MemberChange::Replace { old, new } => {
-            configuration.voters().contains(new.id) && !configuration.has_member(*old)
+            configuration.voters().contains(new.id) && !rules::has_member(&configuration, *old)
         }
-        MemberChange::Remove(id) => !configuration.has_member(*id),
+        MemberChange::Remove(id) => !rules::has_member(&configuration, *id),
         MemberChange::Move(id, addresses) => {
             membership.member(*id).is_some_and(|member| member.addresses == *addresses)
         }

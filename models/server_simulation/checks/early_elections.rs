@@ -7,6 +7,7 @@ use crate::violation::{Violation, WRITES_CONTINUE};
 use crate::world::World;
 use crate::world::process::Release;
 use quorate_core::Term;
+use quorate_specification::rules;
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,7 +67,7 @@ impl EarlyElections {
         }
         let Some(status) = world.machines[machine].status() else { return };
 
-        let voters = status.cluster.membership.configuration.all_voters().len();
+        let voters = rules::all_voters(&status.cluster.membership.configuration).len();
         if let Some(excuse) = excuse(world, voters) {
             return coverage.count(Rule::EarlyElections, Some(excuse));
         }

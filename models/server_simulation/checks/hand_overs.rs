@@ -11,6 +11,7 @@ use crate::violation::{Violation, WRITES_CONTINUE};
 use crate::world::{TICK, World};
 use quorate_core::{ServerId, StepDown, Term};
 use quorate_runtime::{NEWEST_VERSION, Status};
+use quorate_specification::rules;
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -84,7 +85,7 @@ fn watch(world: &World, before: Option<Watched>) -> Option<Watched> {
 }
 
 fn excuse(world: &World, watched: Watched, status: &Status) -> Option<Excuse> {
-    let is_voter = status.cluster.membership.configuration.has_voter(status.id);
+    let is_voter = rules::all_voters(&status.cluster.membership.configuration).contains(status.id);
     if watched.had_open_change || world.disturbances.has_open_change() || !is_voter {
         return Some(Excuse::Operator);
     }

@@ -7,6 +7,7 @@ use crate::coverage::{Coverage, Rule};
 use crate::violation::{ISOLATED_SERVERS_WAIT, Violation};
 use crate::world::World;
 use crate::world::machine::Machine;
+use quorate_specification::rules;
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,7 +40,7 @@ pub(crate) fn check(
 
 fn excuse(machine: &Machine) -> Option<Excuse> {
     let configuration = machine.status()?.cluster.membership.configuration;
-    configuration.has_majority(|voter| voter == machine.id).then_some(Excuse::OnlyVoter)
+    rules::has_majority(&configuration, |voter| voter == machine.id).then_some(Excuse::OnlyVoter)
 }
 
 #[cfg(test)]

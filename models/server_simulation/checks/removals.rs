@@ -8,6 +8,7 @@ use crate::violation::{REMOVED_SERVERS_REST, Violation};
 use crate::world::World;
 use crate::world::machine::Machine;
 use quorate_core::ServerSet;
+use quorate_specification::rules;
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,7 +63,7 @@ fn excuse(world: &World, number: usize) -> Option<Excuse> {
         return Some(Excuse::NoTimeToLearn);
     }
 
-    let known = status.cluster.membership.configuration.members();
+    let known = rules::members(&status.cluster.membership.configuration);
     if awaits_refusal(world, number, known) {
         return Some(Excuse::GracePeriod);
     }

@@ -13,6 +13,7 @@ use crate::world::machine::Machine;
 use quorate_core::ServerId;
 use quorate_peers::Timings;
 use quorate_runtime::{Problem, RoleName, Timing};
+use quorate_specification::rules;
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -122,7 +123,7 @@ fn still_leads(world: &World, rollback: RolledBack) -> bool {
 
     // Removing the server is the remedy, so it ends the report. The leader still has a match
     // index for it, because it tells the server of its removal.
-    status.cluster.membership.configuration.has_member(id)
+    rules::has_member(&status.cluster.membership.configuration, id)
         && leader.match_index(rollback.term, id).is_some()
 }
 

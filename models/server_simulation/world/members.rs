@@ -5,6 +5,7 @@
 
 use quorate_core::{Configuration, Index, ServerId};
 use quorate_runtime::ClusterStatus;
+use quorate_specification::rules;
 use std::collections::BTreeMap;
 
 /// The last committed configuration, and the one that each server knows.
@@ -42,17 +43,17 @@ impl Members {
     /// Returns whether the servers for which `works` holds form a quorum, whichever configuration
     /// is in force.
     pub(crate) fn can_decide(&self, works: impl Fn(ServerId) -> bool) -> bool {
-        self.in_force().all(|configuration| configuration.has_majority(&works))
+        self.in_force().all(|configuration| rules::has_majority(configuration, &works))
     }
 
     /// Returns whether a server votes in a configuration that may be in force.
     pub(crate) fn have_voter(&self, server: ServerId) -> bool {
-        self.in_force().any(|configuration| configuration.has_voter(server))
+        self.in_force().any(|configuration| rules::all_voters(configuration).contains(server))
     }
 
     /// Returns whether a server is a member in every configuration that may be in force.
     pub(crate) fn include(&self, server: ServerId) -> bool {
-        self.in_force().all(|configuration| configuration.has_member(server))
+        self.in_force().all(|configuration| rules::has_member(configuration, server))
     }
 }
 

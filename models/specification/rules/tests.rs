@@ -50,6 +50,9 @@ fn quorums_are_those_of_the_core() {
         assert_eq!(rules::is_joint(&configuration), configuration.is_joint());
         assert_eq!(rules::all_voters(&configuration), configuration.all_voters());
         assert_eq!(rules::members(&configuration), configuration.members());
+        for server in (1..=6).filter_map(ServerId::new) {
+            assert_eq!(rules::has_member(&configuration, server), configuration.has_member(server));
+        }
         for servers in configuration.members().subsets() {
             let expected = configuration.is_quorum(servers);
             assert_eq!(rules::is_quorum(&configuration, servers), expected, "{configuration}");
