@@ -34,12 +34,28 @@ pub(super) struct Config {
 
 impl Config {
     pub(super) fn read(model: &str) -> Result<Config, String> {
-        let text = source(&format!("{model}.cfg"))?;
-        let Some((bounds, invariants)) = text.split_once("INVARIANTS") else {
-            return Err(format!("{model}.cfg checks nothing; expected INVARIANTS at its end"));
-        };
-        let invariants = invariants.split_whitespace().map(String::from).collect();
-        Ok(Config { bounds: bounds.to_owned(), invariants })
+        Config::parse(&source(&format!("{model}.cfg"))?).ok_or_else(|| {
+            format!(
+                "{model}.cfg does not end with its invariants; expected all of them on the last \
+                 line, such as: INVARIANTS ElectionSafety LogMatching"
+            )
+        })
+    }
+
+    fn parse(text: &str) -> Option<Config> {
+        let (bounds, last_line) = text.trim_end().rsplit_once('\n')?;
+        let mut words = last_line.split_whitespace();
+        if !matches!(words.next(), Some("INVARIANT" | "INVARIANTS")) {
+            return None;
+        }
+
+        // A report must not call the words of a comment satisfied.
+        let names = words.take_while(|word| !word.starts_with(['\\', '(']));
+        let invariants = Vec::from_iter(names.map(String::from));
+        if invariants.is_empty() {
+            return None;
+        }
+        Some(Config { bounds: format!("{bounds}\n"), invariants })
     }
 }
 
@@ -111,7 +127,7 @@ pub(super) fn actions(raft: &str) -> Vec<(&str, Vec<&str>)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{actions, source};
+    use super::{Config, actions, source};
     use crate::workspace_root;
     use std::fs;
 
@@ -156,5 +172,19 @@ mod tests {
         let stated = actions(&raft).into_iter().map(|(name, guards)| (name.to_owned(), guards));
         assert_eq!(Vec::from_iter(stated), proved);
         assert!(!proved.is_empty());
+    }
+
+    #[test]
+    fn only_the_invariants_of_a_configuration_are_reported() {
+        let invariants = |end: &str| {
+            let config = Config::parse(&format!("SPECIFICATION Spec\n{end}\n"))?;
+            Some(config.invariants.join(" "))
+        };
+        for end in ["INVARIANTS A B", "INVARIANT A B\r\n", r"INVARIANTS A B \* not C"] {
+            assert_eq!(invariants(end).as_deref(), Some("A B"), "{end}");
+        }
+        for end in ["", "INVARIANTS", "INVARIANTS A\nSYMMETRY Servers", r"\* INVARIANTS A"] {
+            assert_eq!(invariants(end), None, "{end}");
+        }
     }
 }

@@ -172,7 +172,13 @@ mod tests {
 
     #[test]
     fn some_weakening_violates_each_invariant_of_each_model() {
-        for model in models().unwrap() {
+        // A model that a user adds has no row in the README, and needs no weakening.
+        let readme = source("README.md").unwrap();
+        let mut ours = models().unwrap();
+        ours.retain(|model| readme.contains(&format!("| [`{model}`]")));
+        assert!(WEAKENINGS.iter().all(|weakening| ours.iter().any(|it| it == weakening.model)));
+
+        for model in ours {
             let of_model = WEAKENINGS.iter().filter(|weakening| weakening.model == model);
             let violated = BTreeSet::from_iter(of_model.map(|weakening| weakening.invariant));
             let listed = Config::read(&model).unwrap().invariants;
