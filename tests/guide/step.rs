@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `$ COMMAND` | begins a step |
 //! | `$ COMMAND <<END` | the same, and the lines up to `END` belong to the command |
-//! | `$ COMMAND '` | the same, and so do the lines up to the one that ends with the closing quote |
+//! | `$ COMMAND '`, `$ COMMAND "` | the same, and so do the lines up to the one that ends with the closing quote |
 //! | `$ echo $?` | The next line is the exit code of the command above. |
 //! | any other | [quotes](crate::quotation) the output of the command above |
 
@@ -39,9 +39,12 @@ pub(crate) fn steps<'a>(block: &[&'a str]) -> Result<Vec<Step<'a>>, String> {
                     command.push('\n');
                     command.push_str(lines.next().ok_or("expected a line END")?);
                 }
-                while first_line.ends_with(" '") && command.matches('\'').count() % 2 == 1 {
-                    command.push('\n');
-                    command.push_str(lines.next().ok_or("expected a closing quote")?);
+                for quote in ['\'', '"'] {
+                    let opens = first_line.ends_with(&format!(" {quote}"));
+                    while opens && command.matches(quote).count() % 2 == 1 {
+                        command.push('\n');
+                        command.push_str(lines.next().ok_or("expected a closing quote")?);
+                    }
                 }
                 steps.push(Step { command, shown: Vec::new(), code: None });
             }
@@ -58,6 +61,7 @@ fn incomplete_blocks_are_refused() {
         ("$ false\n$ echo $?\n$ true", "expected an exit code"),
         ("$ sort <<END\na", "expected a line END"),
         ("$ echo '\na", "expected a closing quote"),
+        ("$ echo \"\na'", "expected a closing quote"),
     ] {
         let complaint = steps(&Vec::from_iter(block.lines())).err();
         assert_eq!(complaint.as_deref(), Some(reason), "{block}");

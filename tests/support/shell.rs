@@ -8,7 +8,7 @@ pub fn quoted(path: &Path) -> String {
     format!("'{}'", path.replace('\'', r"'\''"))
 }
 
-/// Splits a command line as a shell does. Only single quotes and backslashes are special.
+/// Splits a command line as a shell does. Only quotes and backslashes are special.
 pub fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
@@ -21,6 +21,11 @@ pub fn words(line: &str) -> Vec<String> {
                 // Empty quotes are a word too.
                 word.get_or_insert_default();
             }
+            '"' if !is_quoted => {
+                let text = double_quoted(&mut characters);
+                let text = text.unwrap_or_else(|| panic!("an unclosed quote in {line:?}"));
+                word.get_or_insert_default().push_str(&text);
+            }
             '\\' if !is_quoted => word.get_or_insert_default().extend(characters.next()),
             ' ' | '\t' | '\n' if !is_quoted => words.extend(word.take()),
             _ => word.get_or_insert_default().push(character),
@@ -29,6 +34,29 @@ pub fn words(line: &str) -> Vec<String> {
     assert!(!is_quoted, "an unclosed quote in {line:?}");
     words.extend(word);
     words
+}
+
+/// Reads up to the closing double quote. A backslash stays, except before a special character.
+fn double_quoted(characters: &mut impl Iterator<Item = char>) -> Option<String> {
+    let mut text = String::new();
+    loop {
+        match characters.next()? {
+            '"' => return Some(text),
+            '\\' => match characters.next()? {
+                '\n' => {}
+                special @ ('"' | '\\' | '$' | '`') => text.push(special),
+                other => text.extend(['\\', other]),
+            },
+            other => text.push(other),
+        }
+    }
+}
+
+#[test]
+fn double_quotes_keep_the_primes_and_backslashes_of_a_formula() {
+    let formula = "\\E i \\in Server :\n  /\\ log'[i] # log[i]";
+    assert_eq!(words(&format!("--until \"{formula}\" -v")), ["--until", formula, "-v"]);
+    assert_eq!(words(r#""a\"b\\" '"'"#), [r#"a"b\"#, "\""]);
 }
 
 #[test]
