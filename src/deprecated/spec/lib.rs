@@ -1,5 +1,0 @@
-//! Deprecated: use `quorate-specification` and `quorate-linearizability`.
-
-#![cfg_attr(doc, doc(hidden))]
-
-pub use quorate_specification::*;
