@@ -31,9 +31,9 @@ pub(crate) struct LiveServers {
 struct Cluster {
     /// The id of the cluster, once a named server has revealed it.
     id: Option<String>,
-    /// The index of the newest known configuration, and its servers.
-    members: Option<(u64, Vec<Address>)>,
-    /// The HTTP address of each of them.
+    /// The index of the newest known configuration.
+    members_index: Option<u64>,
+    /// The HTTP address of each of its servers.
     addresses: BTreeMap<String, String>,
     /// The server that has last answered at each named address.
     named: BTreeMap<String, String>,
@@ -71,7 +71,7 @@ impl LiveServers {
         let mut found = Vec::new();
         for ((server, address), answer) in servers.iter().zip(&addresses).zip(answers) {
             let Ok((page, status)) = answer else { continue };
-            if status.server != *server || !cluster.has(&status) {
+            if status.server != *server || status.cluster.id != cluster.id {
                 continue;
             }
             cluster.learn(address, &status);
@@ -104,38 +104,22 @@ impl Cluster {
         if ours.is_some() && theirs.is_some() && ours != theirs {
             return Err("a server of another cluster answers there".into());
         }
-        // The state of a named server is shown in any case, but it may lead to another cluster.
-        if self.has(&status) {
-            self.id = self.id.take().or_else(|| status.cluster.id.clone());
+        // A named server is shown even if it does not name its cluster.
+        if theirs.is_some() {
+            self.id.clone_from(theirs);
             self.learn(address, &status);
         }
         self.named.insert(address.to_owned(), status.server.clone());
         Ok((page, status))
     }
 
-    /// Returns whether a state comes from this cluster. Older releases do not always reveal the id
-    /// of their cluster. Their members must then have the same addresses as the known ones.
-    fn has(&self, status: &Status) -> bool {
-        if let Some((ours, theirs)) = self.id.as_ref().zip(status.cluster.id.as_ref()) {
-            return ours == theirs;
-        }
-        let differs = |ours: &Address| {
-            status
-                .cluster
-                .servers
-                .iter()
-                .any(|theirs| theirs.server == ours.server && theirs != ours)
-        };
-        !self.members.iter().flat_map(|(_, members)| members).any(differs)
-    }
-
     /// Remembers the members that the server at `address` knows, unless newer ones are known.
     fn learn(&mut self, address: &str, status: &Status) {
         let ClusterStatus { index, servers, .. } = &status.cluster;
-        if self.members.as_ref().is_some_and(|(known, _)| known > index) {
+        if self.members_index.as_ref().is_some_and(|known| known > index) {
             return;
         }
-        self.members = Some((*index, servers.clone()));
+        self.members_index = Some(*index);
         let http = |Address { server, http, .. }: &Address| {
             let peer = status.peers.iter().find(|peer| peer.server == *server);
             let known = peer.and_then(|peer| peer.address.as_deref()).unwrap_or(address);
@@ -214,12 +198,10 @@ pub(crate) struct ClusterStatus {
     pub(crate) servers: Vec<Address>,
 }
 
-/// The addresses of a member.
-#[derive(Clone, PartialEq, Deserialize)]
+/// The HTTP address of a member.
+#[derive(Deserialize)]
 pub(crate) struct Address {
     pub(crate) server: String,
-    peers: Option<String>,
-    clients: Option<String>,
     http: Option<String>,
 }
 

@@ -86,9 +86,9 @@ fn servers_answer_or_have_a_problem() {
 /// The page was opened with the address of n1 alone. n2 has joined, and n3 does not answer.
 #[test]
 fn members_of_the_cluster_are_found() {
-    let joined =
-        serve(response("200 OK", &state("n2", "follower", &[], 0, 0)["status"].to_string()));
+    let joined = serve(response("200 OK", &page_of("n2", Some("x"), 0, [""; 3]).to_string()));
     let mut first = state("n1", "leader", &[(1, 1)], 1, 0)["status"].take();
+    first["cluster"]["id"] = json!("x");
     first["cluster"]["servers"] = json!([
         { "server": "n1", "http": "127.0.0.1:1" },
         { "server": "n2", "http": joined },
@@ -165,12 +165,12 @@ fn page_shows_no_server_of_another_cluster() {
     for wrong in [
         page_of("n2", Some("y"), 0, http),
         page_of("n3", Some("x"), 0, http),
-        page_of("n2", None, 0, ["z:1", "b:1", "c:1"]),
+        page_of("n2", None, 0, http),
     ] {
         set("b:1", wrong);
         assert_eq!(servers(), ["a:1 n1"]);
     }
-    set("b:1", page_of("n2", None, 0, http));
+    set("b:1", page_of("n2", Some("x"), 0, http));
     set("a:1", page_of("n1", Some("y"), 9, ["a:1", "y:1", "y:2"]));
     assert_eq!(servers(), ["a:1 a server of another cluster answers there", "b:1 n2"]);
 }
