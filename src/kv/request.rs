@@ -1,7 +1,8 @@
-//! The writes, reads and answers that are newer than [`Command`], [`Query`] and [`Reply`].
+//! The writes, reads and answers that travel inside a [`Command`], a [`Query`] or a [`Reply`].
 //!
-//! A new command is a new variant at the end of one of these types. `compat/envelope.rs` encodes
-//! them for the log and for other servers.
+//! `log/envelope.rs` encodes them for the log and for other servers. The encoding has the position
+//! of a variant, so a new command is a new variant at the end. **No variant or field may go or
+//! move,** even if no server creates it any more: stored logs and kept replies still have it.
 
 use crate::resp::{self, Protocol};
 use crate::{Bytes, Command, Deadline, Expiry, Query, Reply};
@@ -21,7 +22,6 @@ const OUT_OF_MEMORY: &str = "OOM command not allowed when used memory > 'maxmemo
                              or give the servers more memory and raise --max-memory";
 
 /// The leader's bounds on the time of a command, in milliseconds since 1970.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Stamp {
     /// The time by which keys expire.
@@ -39,7 +39,6 @@ impl Stamp {
 
 /// What a transaction watches, and its state at the WATCH. Each variant is smaller than the one
 /// before it, and sees more changes. The encoding is part of the log format.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Guard {
@@ -78,13 +77,10 @@ pub enum Extension {
     /// Starts to record the changes in buckets of keys, before the first WATCH at version 2.
     TrackChanges,
     /// Starts to record the changes of single keys, before the first WATCH at version 3.
-    #[doc(hidden)]
     TrackKeys,
     /// Executes a transaction unless one of these keys has changed. Version 3.
-    #[doc(hidden)]
     Guarded(Marked, Transaction),
     /// Only replies with this error, in place of a write that the leader has refused. Version 3.
-    #[doc(hidden)]
     Refusal(String),
 }
 
@@ -149,13 +145,11 @@ pub(crate) enum StepReply {
 
 impl Command {
     /// Returns a command of version 3 that only replies with an error.
-    #[doc(hidden)]
     pub fn refusal(error: &str) -> Command {
         Extension::Refusal(error.into()).at(0)
     }
 
     /// Returns the refusal of a write for which the store has no room.
-    #[doc(hidden)]
     pub fn out_of_memory() -> Command {
         Command::refusal(OUT_OF_MEMORY)
     }

@@ -10,7 +10,7 @@ use crate::resp::parse_integer;
 use crate::{
     Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Failure, Reply, Thresholds,
 };
-use compat::bucket;
+use buckets::bucket;
 use deadlines::Deadlines;
 use queries::View;
 use siphasher::sip::SipHasher13;
@@ -130,8 +130,7 @@ impl Store {
         self.deadlines.due(now).next().is_some()
     }
 
-    /// Returns this store for a new cluster, in which no client watches a key. Every release can
-    /// read its snapshot.
+    /// Returns this store for a new cluster, in which no client watches a key.
     #[must_use]
     pub fn for_new_cluster(self) -> Store {
         Store { tracking: Tracking::Off, ..self }
@@ -342,7 +341,7 @@ fn count(count: usize) -> Reply {
     Reply::Integer(i64::try_from(count).unwrap_or(i64::MAX))
 }
 
-mod compat;
+mod buckets;
 mod deadlines;
 mod extensions;
 mod footprint;

@@ -1,6 +1,6 @@
-//! The cluster versions that commands need. The runtime's `versions` says what each one allows.
+//! The cluster versions that have introduced the encodings of commands.
 
-/// The version of the commands that all releases know.
+/// The version of the commands without an envelope.
 pub const PLAIN: u16 = 1;
 
 /// The first version with envelopes.

@@ -35,7 +35,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 #[doc(hidden)]
-pub use crate::alternative_names::dns_names;
+pub use crate::pem::dns_names;
 #[doc(hidden)]
 pub use crate::validity::Expiries;
 

@@ -37,6 +37,14 @@ pub(crate) fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, S
     Ok(parsed)
 }
 
+/// Returns the DNS names of the first certificate in a PEM file, without verifying it. Returns
+/// `None` if it is damaged.
+pub fn dns_names(text: &str) -> Option<Vec<String>> {
+    let chain = certificates(&normalised(text)).ok()?;
+    let certificate = webpki::EndEntityCert::try_from(chain.first()?).ok()?;
+    Some(certificate.valid_dns_names().map(str::to_owned).collect())
+}
+
 /// Returns the first private key of a file.
 pub(crate) fn key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     PrivateKeyDer::from_pem_slice(pem).map_err(|error| match error {

@@ -2,7 +2,7 @@
 //!
 //! An open socket does not show that a process still runs: its machine may have lost power, and old
 //! bytes may still arrive. A probe makes a new connection, so its answer is fresh. It sends the hello
-//! of [`introduction`](crate::introduction), which every release answers.
+//! of [`introduction`](crate::introduction), which every server answers.
 //!
 //! A probe without an answer shows nothing either: the address may be outdated, or a firewall may
 //! block new connections. The newcomer is then admitted only if no other process of that server is

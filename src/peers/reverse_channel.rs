@@ -5,8 +5,7 @@
 //! entry. So while the connection to a peer has a backlog, the sender writes them to the connection
 //! that this peer has dialed. [`Overtaking`] says which packets may do so.
 //!
-//! The frames are ordinary packets. A dialer that reads them says so in its hello, so other
-//! releases never see one.
+//! The frames are ordinary packets.
 
 use crate::encoding::size_of_encoding;
 use crate::message::{self, Overtaking, PeerMessage};

@@ -6,7 +6,7 @@
 //!
 //! So while such bytes arrive, the receiver delivers the last heartbeat or acknowledgement of the
 //! connection again. The protocol allows duplicates, because each message states a fact. A follower
-//! answers each copy, so its leader hears from it too, whichever release the leader runs.
+//! answers each copy, so its leader hears from it too.
 //! The copy of a heartbeat begins at index 0, so that no follower rejects it.
 //!
 //! Only reads that end in the middle of a frame count. Keepalives and short replies prove nothing,

@@ -107,6 +107,6 @@ pub(crate) fn not_after(certificate: &CertificateDer<'_>) -> Option<UnixTime> {
 }
 
 /// Splits the DER encoding of a sequence into those of its elements.
-pub(crate) fn elements(sequence: &[u8]) -> Option<Vec<Vec<u8>>> {
+fn elements(sequence: &[u8]) -> Option<Vec<Vec<u8>>> {
     yasna::parse_der(sequence, |all| all.collect_sequence_of(|element| element.read_der())).ok()
 }

@@ -13,9 +13,7 @@ use quorate_peers::certificates::Certificates;
 use quorate_peers::forwarding::{
     PeerLinks, Replicated, RequestError, RouteError, Router, Sessions,
 };
-use quorate_runtime::{
-    ChangeResult, Client, Clock, Error, Proposer, StartError, Storage, SystemClock,
-};
+use quorate_runtime::{ChangeResult, Client, Clock, Error, StartError, Storage, SystemClock};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -46,7 +44,7 @@ impl<M: Replicated> Replica<M> {
             startup.connect(listener, addresses, log_progress, || false)?;
         let mut runtime = quorate_runtime::Config::new(config.id, founders);
         (runtime.timing, runtime.limits) = (config.timing, config.limits);
-        // No entry needs a newer version, and released programs may rely on a downgrade.
+        // No entry of an embedded replica needs a newer version.
         runtime.hold_version = true;
         let parts = Parts {
             machine,
@@ -81,24 +79,7 @@ impl<M: Replicated> Replica<M> {
         S: Storage<Command = CommandOf<M>>,
         K: Clock,
     {
-        Replica::start_with(config, parts, None)
-    }
-
-    /// Starts a replica that may have a proposer.
-    ///
-    /// # Errors
-    /// As for [`Replica::start`].
-    #[doc(hidden)]
-    pub fn start_with<S, K>(
-        config: quorate_runtime::Config,
-        parts: Parts<M, S, K>,
-        proposer: Option<Box<dyn Proposer<Sessions<M>>>>,
-    ) -> Result<Replica<M>, StartError>
-    where
-        S: Storage<Command = CommandOf<M>>,
-        K: Clock,
-    {
-        let server = LinkedServer::start(config, parts, proposer)?;
+        let server = LinkedServer::start(config, parts, None)?;
         Ok(Replica { handle: Handle::start(server, Certificates::default())? })
     }
 
@@ -199,19 +180,13 @@ impl<M: Replicated> Replica<M> {
     /// # Errors
     /// This server does not lead or answer, or the change is not possible.
     pub fn change(&self, operation: &Operation) -> ChangeResult {
-        Operator::new(self.client().clone(), Arc::clone(self.links())).execute(operation)
+        Operator::new(self.client().clone(), Arc::clone(self.handle.links())).execute(operation)
     }
 
     /// Returns the handle for requests to this server only. It neither forwards them, nor checks
     /// their encoding.
     pub fn client(&self) -> &Client<Sessions<M>> {
         self.handle.client()
-    }
-
-    /// Returns the links to the other servers.
-    #[doc(hidden)]
-    pub fn links(&self) -> &Arc<PeerLinks<Sessions<M>>> {
-        self.handle.links()
     }
 
     /// Completes all requests, and stops. A leader should call [`Client::hand_over`] first, so that

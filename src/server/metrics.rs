@@ -91,7 +91,6 @@ impl Watcher {
     }
 
     /// Returns the readiness of the server, and all of its problems.
-    #[doc(hidden)]
     pub fn health(&self) -> Health {
         self.registry.health()
     }

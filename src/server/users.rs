@@ -90,7 +90,6 @@ impl Users {
     }
 
     /// Returns whether a user has this name and password. It counts no refusal.
-    #[doc(hidden)]
     pub fn admit(&self, name: &str, password: &str) -> bool {
         self.find(name.as_bytes(), password.as_bytes()).is_some()
     }

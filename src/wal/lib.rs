@@ -21,7 +21,7 @@
 //! 6. `snapshots`: the files that replace old segments. `removal` removes these segments.
 //!    `snapshot_file`: the format of these files, also for backups.
 //! 7. `inspect`: a read-only view of a log. `stopped`: its content, to rescue the data.
-//!    `compat`: the same for a log of format 1.
+//!    `format_1`: the same for a log of format 1.
 //!
 //! # Limitations
 //! - Damage to the very last batch looks like a torn write, and is trimmed. The log therefore seals
@@ -44,12 +44,12 @@ compile_error!(
 mod backup_file;
 mod base;
 mod chain;
-mod compat;
 mod creation;
 mod directory;
 mod error;
 mod files;
 mod format;
+mod format_1;
 mod identity;
 mod inspect;
 mod large_file;
@@ -71,13 +71,13 @@ mod wal;
 #[doc(hidden)]
 pub use backup_file::save_backup;
 #[doc(hidden)]
-pub use compat::format_1::Format1Log;
-#[doc(hidden)]
 pub use directory::lock_directory;
 pub use error::WalError;
 #[doc(hidden)]
 pub use files::replace_file;
 pub use files::{Aside, Files, RealFiles, RealLock, write_all};
+#[doc(hidden)]
+pub use format_1::Format1Log;
 pub use identity::Owner;
 #[doc(hidden)]
 pub use inspect::{Verdict, inspect, inspect_any};

@@ -59,7 +59,7 @@ pub(crate) fn check(world: &World, machine: usize, event: &PeerEvent) -> Result<
     let (peer, why) = match event {
         PeerEvent::DialFailed { peer, why, .. }
         | PeerEvent::Lost { peer, why }
-        | PeerEvent::Ended { peer, why } => (Some(machine_of(*peer)), why),
+        | PeerEvent::Ended { peer, why, .. } => (Some(machine_of(*peer)), why),
         // A second process is no correct server.
         PeerEvent::NotAdmitted { address, why, .. } if address.port() != COPY_PORT => (None, why),
         _ => return Ok(()),

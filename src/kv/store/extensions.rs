@@ -8,7 +8,7 @@
 //! *short* transaction avoids that: it fits into one slice and cannot exceed a limit, so it never
 //! pauses and is never undone. The same steps then run on the store itself, with the same result.
 
-use super::compat::Changes;
+use super::buckets::Changes;
 use super::parts::Parts;
 use super::queries::View;
 use super::removals::Removals;
@@ -99,7 +99,6 @@ fn short_keys(head: &Extension, steps: &ListReader<Step>, slice_steps: usize) ->
 
 impl Store {
     /// Begins to apply an [`Extension`] or a long plain command. Returns `None` for any other.
-    #[doc(hidden)]
     pub fn begin(&self, command: &Command) -> Option<Execution> {
         let slice_steps = self.thresholds.slice_steps.max(1);
         if command.key_count() > self.slice_keys() {

@@ -18,7 +18,6 @@ pub(super) const COUNTER: usize = 20;
 
 impl Store {
     /// Returns the estimated memory of the keys, values and deadlines, in bytes.
-    #[doc(hidden)]
     pub fn footprint(&self) -> u64 {
         self.size + KEY * self.len() as u64 + DEADLINE * self.expiring() as u64
     }
@@ -27,13 +26,11 @@ impl Store {
     ///
     /// INCR and EXPIRE of an existing key count as 0. They add little, and only once, and a full
     /// store needs both.
-    #[doc(hidden)]
     pub fn growth(&self, command: &Command) -> u64 {
         growth(Some(self), command)
     }
 
     /// Returns the greatest [growth](Store::growth) of a command in any store.
-    #[doc(hidden)]
     pub fn max_growth(command: &Command) -> u64 {
         growth(None, command)
     }
@@ -42,7 +39,6 @@ impl Store {
 impl Command {
     /// Returns the plain writes that make up this command, each with at most this number of keys.
     /// It decodes a transaction step by step.
-    #[doc(hidden)]
     pub fn plain_writes(&self, keys: usize) -> impl Iterator<Item = Command> + Send + use<> {
         let steps = self.open_head().map(|(_, steps)| steps);
         let whole = steps.is_none().then(|| Step::Write(self.clone()));

@@ -14,13 +14,11 @@ pub(super) const KEY_REPLY: usize = 24;
 
 impl Command {
     /// Returns whether the reply can contain values. This decodes nothing, so each envelope counts.
-    #[doc(hidden)]
     pub fn may_return_values(&self) -> bool {
         self.version() > versions::PLAIN || self.returned_key().is_some()
     }
 
     /// Does the same, but looks at the steps of a transaction, unless they are very many.
-    #[doc(hidden)]
     pub fn asks_for_values(&self) -> bool {
         let Some((_, mut steps)) = self.open_head() else { return self.returned_key().is_some() };
         let has_values = |step: Step| match step {
@@ -33,7 +31,6 @@ impl Command {
 
     /// Returns an upper bound on the values that the command writes, in bytes, unless they or its
     /// reply depend on the values in the store.
-    #[doc(hidden)]
     #[inline]
     pub fn longest_blind_write(&self) -> Option<usize> {
         let needs_store = matches!(self, Command::Append { .. }) || self.returned_key().is_some();
@@ -74,7 +71,6 @@ impl Store {
     ///
     /// The store may lack earlier commands. The values that they write must be bounded by `older`
     /// or by `newer`, which is raised to cover this command too.
-    #[doc(hidden)]
     pub fn largest_reply(&self, command: &Command, older: usize, newer: &mut usize) -> usize {
         let Some((_, steps)) = command.open_head() else {
             return self.of_plain(command, older, newer);

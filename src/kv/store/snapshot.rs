@@ -2,7 +2,7 @@
 //!
 //! Equal stores write equal bytes. `src/wal/FORMAT.md` specifies them.
 
-use super::compat::Changes;
+use super::buckets::Changes;
 use super::removals::{Generations, Removals, Rows};
 use super::watches::Tracking;
 use super::{Store, Stored};
@@ -44,19 +44,8 @@ impl Store {
     }
 
     /// Returns the size of the keys in a snapshot in bytes, each with two lengths and a deadline.
-    #[doc(hidden)]
     pub fn snapshot_size(&self) -> u64 {
         self.size + (3 * size_of::<u64>() * self.len()) as u64
-    }
-
-    /// Returns the version of the data of its snapshot, and so the cluster version they need.
-    #[doc(hidden)]
-    pub fn snapshot_version(&self) -> u16 {
-        match self.tracking {
-            Tracking::Off => 1,
-            Tracking::Buckets(_) => WITH_CHANGES.into(),
-            Tracking::Keys(_) => WITH_REMOVALS.into(),
-        }
     }
 
     /// Writes the data of a snapshot.
@@ -90,7 +79,6 @@ impl Store {
     ///
     /// # Errors
     /// If the output fails.
-    #[doc(hidden)]
     pub fn write_content(&self, out: &mut dyn Write) -> io::Result<()> {
         let now = self.deadlines.now();
         let mut living = self.values.iter().filter(|(_, stored)| !stored.has_expired(now));

@@ -1,7 +1,7 @@
 //! The reasons why a request has no reply, and what each says about its effect.
 //!
-//! Each variant has one meaning. Between servers and in released signatures, several share one
-//! encoding, which only `compat` knows.
+//! Each variant has one meaning. Between servers and in the blocking calls of a replica, several
+//! share one encoding, which only `request_error` knows.
 
 use crate::handshake::RETIRED;
 use quorate_core::Index;

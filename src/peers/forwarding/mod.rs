@@ -8,6 +8,7 @@
 //!
 //! # Reading order
 //! 1. `packet`: the messages between servers. `error`: the outcomes of a request without a reply.
+//!    `wire` and `request_error` encode them.
 //! 2. [`Sessions`]: a state machine that executes a retried command only once.
 //! 3. `retry`: the pure state machine that decides what a client is told. `own_session` numbers
 //!    its writes, and `allowance` bounds the memory of its replies.
@@ -25,14 +26,13 @@ mod links;
 mod own_session;
 pub(crate) mod packet;
 mod reply_batch;
+mod request_error;
 mod retry;
 pub(crate) mod router;
 mod table;
 mod unsent_results;
+mod wire;
 
-pub use crate::compat::request_error::RequestError;
-#[doc(hidden)]
-pub use crate::compat::request_error::RequestResult;
 pub use crate::replicated::{Replicated, Wire};
 #[doc(inline)]
 pub use crate::sessions::{RequestId, SessionCommand, SessionReply, Sessions};
@@ -44,5 +44,8 @@ pub use error::{Awaited, RequestEffect, RouteError, RouteResult};
 pub use links::{PeerLinks, PeerTransport};
 #[doc(hidden)]
 pub use packet::{BatchId, Packet, PacketOf, Requests};
+pub use request_error::RequestError;
+#[doc(hidden)]
+pub use request_error::RequestResult;
 #[doc(hidden)]
 pub use router::{PendingBatch, Router};

@@ -4,7 +4,7 @@
 //! after a second, and a burst of large replies would then be dropped again. So if large replies to
 //! reads are dropped, the leader answers `Busy` instead, which is small enough to
 //! [overtake](crate::reverse_channel) the backlog. The results of writes are never replaced, because
-//! `Busy` denies an effect. A peer of a release without the reverse channel usually gets no answer.
+//! `Busy` denies an effect.
 
 use crate::forwarding::error::{RouteError, RouteResult};
 use crate::forwarding::packet::{Header, Packet};

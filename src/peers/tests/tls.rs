@@ -126,9 +126,11 @@ fn only_operators_fetch_the_state_without_a_cluster() {
     let (mut settings, mut handlers) = (config(1, &[]), ignore());
     settings.certificates = authority.server(1);
     handlers.state = Some(std::sync::Arc::new(|out| out.write_all(b"the state")));
-    let server = Mesh::start(settings, listen(), handlers).expect("it starts");
+    let listener = listen();
+    let address = listener.local_addr().expect("it is bound").to_string();
+    let _server = Mesh::start(settings, listener, handlers).expect("it starts");
     let fetch = |certificates: &Certificates| {
-        let (mut data, address) = (String::new(), server.address().to_string());
+        let mut data = String::new();
         fetch_state(&address, certificates)?.read_to_string(&mut data).map(|_| data)
     };
     assert_eq!(fetch(&authority.operator()).expect("permitted"), "the state");

@@ -1,4 +1,4 @@
-//! Why a server stops or does not start, as a type. The released errors carry only its text.
+//! Why a server stops or does not start, as a type. The public errors carry only its text.
 
 use std::sync::Arc;
 

@@ -20,6 +20,7 @@ pub struct Config {
     pub version: u16,
     /// Whether a leader holds back the cluster version even if all servers support a newer one.
     /// Until the version changes, the servers can be downgraded to the previous release.
+    /// `quorate serve` holds no version below 5, because its commands need that one.
     pub hold_version: bool,
     /// Intervals and timeouts.
     pub timing: Timing,

@@ -57,7 +57,7 @@ impl From<io::Error> for StartError {
 pub struct StartFailure<E = StartError> {
     /// Its kind.
     pub cause: Cause,
-    /// The error that the released functions return.
+    /// The error itself.
     pub error: E,
 }
 

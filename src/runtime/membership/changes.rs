@@ -86,7 +86,7 @@ pub enum OperatorRequest {
     Transfer(Successor),
 }
 
-/// A request as the driver gets it. Unlike the released types, this one can grow.
+/// A request as the driver gets it.
 pub(crate) enum Step {
     Change(MemberChange),
     /// Removes a server only if it has no vote.
@@ -231,8 +231,7 @@ fn with_configuration(
 ///
 /// # Errors
 /// The reason why the cluster would survive fewer failures, and the remedy.
-#[doc(hidden)]
-pub fn check_replacement(voters: ServerSet, old: ServerId, new: ServerId) -> Result<(), String> {
+fn check_replacement(voters: ServerSet, old: ServerId, new: ServerId) -> Result<(), String> {
     let both_vote = old != new && voters.contains(old) && voters.contains(new);
     if both_vote && !voters.len().is_multiple_of(2) {
         return Err(format!(
@@ -247,8 +246,7 @@ pub fn check_replacement(voters: ServerSet, old: ServerId, new: ServerId) -> Res
 ///
 /// # Errors
 /// The server has a vote. The text names the remedy.
-#[doc(hidden)]
-pub fn check_no_vote(id: ServerId, has_vote: bool) -> Result<(), String> {
+pub(super) fn check_no_vote(id: ServerId, has_vote: bool) -> Result<(), String> {
     if has_vote {
         return Err(format!(
             "{id} has a vote, so it stays; to keep the number of voters, use member replace {} \

@@ -33,6 +33,11 @@ pub struct ClientSettings {
     pub certificates: Certificates,
     /// The counters of refused connections, shared by all of the server's ports.
     pub strangers: Strangers,
+    /// Whether clients may run scripts. Default: true.
+    pub allows_scripts: bool,
+    /// The number of client threads. By default, it follows from the number of CPUs. Tests set it,
+    /// so that they do not depend on the machine.
+    pub threads: Option<usize>,
 }
 
 impl Default for ClientSettings {
@@ -48,6 +53,8 @@ impl Default for ClientSettings {
             servers: Vec::new(),
             certificates: Certificates::default(),
             strangers: Strangers::default(),
+            allows_scripts: true,
+            threads: None,
         }
     }
 }

@@ -3,8 +3,8 @@
 //! No message tells a follower that, and messages can wait in socket buffers for seconds. So the
 //! follower forwards a read, the *probe*, and waits until it has applied the index in the reply.
 //!
-//! A leader names no index if it runs an earlier release, or has applied no command since it loaded
-//! its snapshot. It still confirms the read by a new round [Ongaro14 §6.4], which it sends to this
+//! A leader names no index if it has applied no command since it loaded its snapshot.
+//! It still confirms the read by a new round [Ongaro14 §6.4], which it sends to this
 //! follower before the result. A message with that round or a later one was therefore sent after the
 //! probe began. It bounds the leader's commit index in two cases:
 //!

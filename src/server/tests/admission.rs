@@ -67,7 +67,9 @@ fn start(users: Users) -> Manual<impl Storage<Command = LogCommand>> {
     let config = Config::new(id, Configuration::new([id].into_iter().collect()).expect("one"));
     let settings = ClientSettings { max_clients: 2, users, ..ClientSettings::default() };
     let sockets = (Poll::new().expect("a poll"), listener.local_addr().expect("it is bound"));
-    let server = ManualKvServer::start(config, settings, environment, sockets, now, |_| {});
+    let machine = Machine::new(quorate_server::SharedStore::default());
+    let server =
+        ManualKvServer::start(machine, config, settings, environment, sockets, now, |_| {});
     Manual { server: server.expect("it starts"), listener, now }
 }
 
@@ -78,7 +80,8 @@ impl<S: Storage<Command = LogCommand>> Manual<S> {
         tcp.set_nonblocking(true).expect("a socket");
         let stream = MaybeTlsStream::plain(mio::net::TcpStream::from_std(tcp));
         self.server.accept(stream, address, self.now);
-        self.server.serve_clients((self.now, 0), []);
+        self.server.set_time(self.now, 0);
+        self.server.serve_thread(0, []);
         Connection::new(client.expect("it listens"))
     }
 
@@ -101,7 +104,8 @@ impl<S: Storage<Command = LogCommand>> Manual<S> {
     ) -> Option<Value> {
         connection.stream.set_nonblocking(true).expect("a socket");
         wait_until("the server replies or closes the connection", || {
-            self.server.serve_clients((self.now, 0), events.iter().copied());
+            self.server.set_time(self.now, 0);
+            self.server.serve_thread(0, events.iter().copied());
             let peeked = connection.stream.peek(&mut [0]);
             !peeked.is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
         });

@@ -5,7 +5,7 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::{Conflict, Index, ServerId};
-use quorate_peers::RefusalCause;
+use quorate_peers::Refusal;
 use quorate_peers::network::Event;
 use quorate_server::with_options;
 use std::sync::Arc;
@@ -28,8 +28,11 @@ impl LostLog {
     /// Notes an event. Returns whether it is the first refusal, at which the server must stop.
     pub(super) fn note(&self, event: &Event) -> bool {
         // A leader has accepted a log that has entries, so a peer that refuses it may be outdated.
-        if self.has_entries || RefusalCause::of(event, self.server) != Some(RefusalCause::OtherLog)
-        {
+        if self.has_entries {
+            return false;
+        }
+        // A refusal travels as text.
+        if !event.to_string().contains(&Refusal::OtherLog(self.server).to_string()) {
             return false;
         }
         !self.is_refused.swap(true, Ordering::SeqCst)

@@ -36,7 +36,7 @@ use quorate_replica::log_messages::{log_opened, progress_log};
 use quorate_replica::startup::Startup;
 use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
-use quorate_server::{ClientSettings, KvServer, LogCommand, Serving};
+use quorate_server::{ClientSettings, KvServer, LogCommand};
 use settings::{Identity, MaxMemory, Settings, even_number, uncertifiable};
 use std::ffi::OsString;
 use std::io;
@@ -163,6 +163,7 @@ fn serve(
     arguments.check_number_of_servers();
     let mut clients = settings.clients();
     clients.max_clients = available_clients(clients.max_clients);
+    clients.threads = arguments.client_threads;
     let owner = (identity.id, identity.cluster.as_str());
     let mut credentials =
         Credentials::open(settings.credentials.as_ref(), settings.insecure, owner)?;
@@ -203,7 +204,7 @@ fn serve(
     let clock = SystemClock::new().with_leader_patience(patience);
     let node = KvServer::start_connected(
         runtime,
-        serving(clients, settings.scripts, arguments.client_threads),
+        clients,
         client_port,
         connected,
         clock,
@@ -331,10 +332,4 @@ fn open_log<'a>(
     first.check_single_bootstrap(config, startup.recovered())?;
     log_opened(startup.recovered());
     Ok(startup)
-}
-
-/// Returns how to serve clients. Only tests choose the number of threads.
-fn serving(clients: ClientSettings, allows_scripts: bool, threads: Option<usize>) -> Serving {
-    let usual = Serving::new(clients);
-    Serving { allows_scripts, threads: threads.unwrap_or(usual.threads), ..usual }
 }

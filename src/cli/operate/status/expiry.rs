@@ -29,7 +29,7 @@ pub(super) fn warn<'a>(servers: impl IntoIterator<Item = &'a Facts>) {
     }
 }
 
-/// Returns the times that a server reports. It has none without TLS, or before release 0.1.4.
+/// Returns the times that a server reports. It has none without TLS.
 fn reported(facts: &Facts) -> Expiries {
     let time = |name: &str| facts.get(name)?.parse().ok();
     Expiries { certificate: time("certificate_expiry"), authority: time("ca_expiry") }

@@ -10,7 +10,7 @@ use crate::cli::operate::members::Members;
 use crate::cli::shell::terminal::note;
 use std::collections::BTreeMap;
 
-/// The field of `INFO health`. Earlier releases lack it, and are not compared.
+/// The field of `INFO health`. A server of a release without it is not compared.
 const FIELD: &str = "users_digest";
 
 /// Compares the users that the servers have now. A rehearsal reloads their files, so `replies` may

@@ -4,7 +4,7 @@
 //! Each write confirms the replies of the batches that have ended before it [Lee15 §3]. So nothing
 //! confirms those of the last ones, and the session would keep them until its eviction.
 //!
-//! A *confirmation* is a write that has received its own number. Every release treats it like a late
+//! A *confirmation* is a write that has received its own number. The sessions treat it like a late
 //! copy: the session forgets the replies up to that number, and executes nothing.
 //!
 //! **The promise: a confirmation takes no reply from an open batch, and delays its server by no more

@@ -1,20 +1,20 @@
-//! Encodes newer commands, queries and replies as values of the released types.
+//! Encodes extensions, questions and answers as values of [`Command`], [`Query`] and [`Reply`].
 //!
-//! [`Command`], [`Query`] and [`Reply`] get no new variants, because programs and old servers match
-//! them exhaustively. A newer kind travels in `postcard` inside an *envelope*: a value of the old
-//! type that no client can cause, and that an old server executes without an effect.
+//! Each travels in `postcard` inside an *envelope*: a value of the plain type that no client can
+//! cause. This is the format of stored logs and of kept replies. It also lets a server handle a
+//! transaction without decoding it.
 //!
-//! | kind | envelope | a server of version 1 |
-//! |---|---|---|
-//! | [`Extension`] | an APPEND that exceeds its own limit of 0 bytes | fails it |
-//! | `Question` | a SCAN of 0 keys from the last cursor | finds no keys |
-//! | `Answer` | a page of SCAN with the last cursor | never gets one |
+//! | kind | envelope |
+//! |---|---|
+//! | [`Extension`] | an APPEND that exceeds its own limit of 0 bytes |
+//! | `Question` | a SCAN of 0 keys from the last cursor |
+//! | `Answer` | a page of SCAN with the last cursor |
 //!
-//! The key of that APPEND is the *stamp*: the leader's clock in 8 bytes. From version 3 on, it may
-//! have 16 bytes: the earliest and the latest time. Without a stamp the command fails on new servers
-//! too. A leader stamps only what the cluster version allows, so all replicas decide alike.
+//! The key of that APPEND is the *stamp*: the leader's clock in 8 bytes, or the earliest and the
+//! latest time in 16 bytes. **An envelope without a stamp must fail.** Logs of cluster versions 1
+//! and 2 hold such envelopes for the commands that their leaders have refused.
 //!
-//! A server *prepares* each command for a cluster version, and *finishes* each reply. Neither
+//! A leader *prepares* each command for the log, and a server *finishes* each reply. Neither
 //! operation decodes a transaction.
 
 use crate::command::{MAX_LISTED, MAX_SCANNED};
@@ -64,8 +64,7 @@ impl Extension {
 }
 
 impl Command {
-    /// Returns the cluster version that the command needs.
-    #[doc(hidden)]
+    /// Returns the first cluster version whose logs can hold the command.
     pub fn version(&self) -> u16 {
         let Command::Append { key, value, max_length: 0 } = self else { return versions::PLAIN };
         match (key.len(), value.first()) {
@@ -76,7 +75,6 @@ impl Command {
     }
 
     /// Prepares the command for the log, at the leader's time.
-    #[doc(hidden)]
     pub fn prepare(&mut self, stamp: Stamp) {
         let Stamp { earliest, latest } = stamp;
         if latest <= earliest {
@@ -95,7 +93,6 @@ impl Command {
     }
 
     /// Returns whether the effect depends on [`Stamp::latest`]. This decodes a transaction.
-    #[doc(hidden)]
     pub fn needs_latest_time(&self) -> bool {
         match self.open_head() {
             None => self.sets_lifetime(),
@@ -123,9 +120,8 @@ impl Command {
         }
     }
 
-    /// Turns the store's reply into the client's. If the cluster version was too old, that is an
-    /// error with the remedy.
-    #[doc(hidden)]
+    /// Turns the store's reply into the client's. An envelope without a stamp gets an error with
+    /// the remedy.
     pub fn finish(&self, reply: &mut Reply) {
         if matches!(reply, Reply::Failed(Failure::TooLong(0))) && self.version() > versions::PLAIN {
             *reply = Answer::OldVersion.into();
@@ -173,26 +169,22 @@ impl From<Question> for Query {
 
 impl Query {
     /// Returns the query for the log index of the last applied command. Only a server knows that:
-    /// a bare store, or an earlier release, answers with something other than an integer.
-    #[doc(hidden)]
+    /// a bare store answers with something other than an integer.
     pub fn last_index() -> Query {
         Question::LastIndex.into()
     }
 
     /// Returns whether this is [`Query::last_index`].
-    #[doc(hidden)]
     pub fn is_last_index(&self) -> bool {
         matches!(self.content(), Some([LAST_INDEX]))
     }
 
     /// Returns whether the query may need the time, or a prerequisite, even if no key is due.
-    #[doc(hidden)]
     pub fn needs_clock(&self) -> bool {
         matches!(self, Query::TimeToLive { .. }) || self.content().is_some()
     }
 
     /// Returns the number of keys that the query names or may visit.
-    #[doc(hidden)]
     pub fn key_count(&self) -> usize {
         match (self, self.content()) {
             // A key in an envelope usually takes more bytes than this.
@@ -219,7 +211,6 @@ impl Query {
     ///
     /// The caller finishes all queries before it parses a request behind one that was answered at
     /// once, such as MULTI or UNWATCH.
-    #[doc(hidden)]
     pub fn finish<S>(&self, reply: &mut Reply, state: impl FnOnce() -> S)
     where
         S: DerefMut<Target = ConnectionState>,
@@ -275,7 +266,6 @@ impl Reply {
     ///
     /// # Errors
     /// The error for the client, if it has done neither.
-    #[doc(hidden)]
     pub fn has_committed(&self) -> Result<bool, Value> {
         match self.open() {
             Some(Answer::Executed(_)) => Ok(true),

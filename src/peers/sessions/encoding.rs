@@ -1,5 +1,5 @@
-//! Encodes the newer operations of sessions in the released [`SessionCommand`], as a command with
-//! the number 0, which no client can use.
+//! Encodes the secret and the limit of replies in a [`SessionCommand`], as a command with the number
+//! 0, which no client can use. Stored logs have them in this form.
 
 use super::{RequestId, SessionCommand, SessionOperation};
 
@@ -11,8 +11,6 @@ const LIMIT: u64 = 1 << 62;
 impl<C> SessionCommand<C> {
     /// Returns the command that sets the secret from which the ids of clients' sessions derive,
     /// unless there is one. `random` must be unpredictable, and `unused` is never executed.
-    ///
-    /// It needs version 2 of the cluster: an older server ignores it, and then gives out other ids.
     #[doc(hidden)]
     pub fn with_secret(random: [u64; 2], unused: C) -> SessionCommand<C> {
         let id = RequestId { session: random[0], number: 0, received: random[1] | SECRET };
@@ -20,7 +18,7 @@ impl<C> SessionCommand<C> {
     }
 
     /// Returns the command that limits the memory of all kept replies, in bytes, or removes that
-    /// limit. It needs version 4 of the cluster, and `unused` is never executed.
+    /// limit. `unused` is never executed.
     #[doc(hidden)]
     pub fn with_reply_limit(bytes: Option<u64>, unused: C) -> SessionCommand<C> {
         let id = RequestId { session: bytes.unwrap_or(0), number: 0, received: LIMIT };

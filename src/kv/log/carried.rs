@@ -18,14 +18,12 @@ const MAX_KEYS: u8 = 127;
 
 impl Query {
     /// Returns whether the query names all its keys, has few, and leaves its connection unchanged.
-    #[doc(hidden)]
     pub fn can_be_carried(&self) -> bool {
         !matches!(self, Query::Size | Query::Keys(_) | Query::Scan { .. })
             && self.key_count() <= MAX_KEYS.into()
     }
 
     /// Returns the command that answers the query at its place in the log.
-    #[doc(hidden)]
     pub fn to_carried(&self) -> Command {
         let mut query = self.clone();
         // Only the leader's clock may count.
@@ -37,7 +35,6 @@ impl Query {
 
 impl Command {
     /// Returns whether this is the command of a query that can be carried. This decodes nothing.
-    #[doc(hidden)]
     #[inline]
     pub fn is_carried_read(&self) -> bool {
         let Command::Append { value, max_length: 0, .. } = self else { return false };
@@ -48,7 +45,6 @@ impl Command {
 
 impl Reply {
     /// Returns the reply to a carried read, given the reply to its command.
-    #[doc(hidden)]
     pub fn of_carried(&self) -> Option<Reply> {
         let Answer::Executed(mut replies) = self.open()? else { return None };
         let StepReply::Plain(reply) = replies.pop()? else { return None };
@@ -56,7 +52,6 @@ impl Reply {
     }
 
     /// Returns the reply to the [refusal](Command::refusal) with this error.
-    #[doc(hidden)]
     pub fn of_refusal(error: &str) -> Reply {
         Answer::error(error).into()
     }

@@ -1,4 +1,6 @@
-//! Records when keys have last changed, for WATCH at cluster version 2.
+//! Records when keys have last changed, as logs and snapshots of cluster version 2 do.
+//!
+//! Their transactions must replay with the same outcome. The first WATCH replaces this table.
 //!
 //! The store numbers its changes, and keeps the last number for each of 65,536 hash buckets. That
 //! also covers missing keys. A change of another key in the same bucket aborts the transaction too.

@@ -1,11 +1,11 @@
-//! Converts between what servers tell each other and the released kinds of [`Packet`].
+//! Converts between what servers tell each other and the kinds of [`Packet`] on the wire.
 //!
-//! Programs may match on all variants of that enum, so it cannot get another one. An allowance
-//! travels in the number of its batch, and a call as a result at a position that no batch has.
+//! An allowance travels in the number of its batch, and a call as a result at a position that no
+//! batch has. Every peer of cluster version 5 expects this encoding.
 
-use crate::compat::request_error::{RequestError, RequestResult};
 use crate::forwarding::error::{RouteError, RouteResult};
 use crate::forwarding::packet::{BatchId, Header, Incoming, Packet};
+use crate::forwarding::request_error::{RequestError, RequestResult};
 
 /// The bit that marks a number with an allowance. No server counts that far.
 const HAS_ALLOWANCE: u64 = 1 << 63;

@@ -1,7 +1,7 @@
-//! The released error of a request, and how it encodes a [`RouteError`].
+//! The error of a request, and how it encodes a [`RouteError`].
 //!
-//! [`RequestError`] travels between servers, and programs match on it, so it cannot get a variant.
-//! Newer causes are marked by the beginning of a text, or by the range of a number.
+//! [`RequestError`] travels between servers, and the blocking calls of a replica return it. Causes
+//! without a variant are marked by the beginning of a text, or by the range of a number.
 
 use crate::encoding::MAX_REPLY;
 use crate::forwarding::error::{Awaited, RouteError};
@@ -80,7 +80,7 @@ impl RouteError {
         }
     }
 
-    /// Returns the error of the released, blocking call that writes.
+    /// Returns the error of the blocking call that writes.
     pub fn for_blocking_write(self) -> RequestError {
         match self {
             // Its encoding is `Unavailable`, which would deny the effect.
@@ -89,7 +89,7 @@ impl RouteError {
         }
     }
 
-    /// Returns the error of the released, blocking call that reads.
+    /// Returns the error of the blocking call that reads.
     pub fn for_blocking_read(self) -> RequestError {
         match self {
             RouteError::ReplyUnsendable(_) => RouteError::Refused(self.to_string()).encode(),
@@ -144,7 +144,7 @@ mod tests {
         #![proptest_config(crate::fixed())]
 
         #[test]
-        fn a_released_error_survives_the_conversion(
+        fn a_request_error_survives_the_conversion(
             text in text(),
             size in 0..2 * MAX_REPLY,
             has_allowance: bool,
