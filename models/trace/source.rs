@@ -1,19 +1,19 @@
 //! Reads the lines of a trace one at a time, because a trace may exceed the memory.
 
+use quorate_text::{INVALID, NOT_TEXT};
 use std::fmt;
-use std::io::{self, BufRead, Cursor, ErrorKind, Read};
+use std::io::{self, BufRead, Read};
 use std::path::Path;
 
 /// The maximum length of a line, in bytes.
 const MAX_LINE: u64 = 64 << 20;
 
-/// The maximum length of a file that must be converted as a whole, in bytes.
-const MAX_CONVERTED: u64 = 1 << 30;
-
 /// One file of a trace.
 pub struct Source<'a> {
     pub(crate) name: String,
     reader: Box<dyn BufRead + 'a>,
+    /// The byte that ends each line.
+    line_end: u8,
     /// The number of the current line.
     pub(crate) line: u64,
     /// The current line, without white space around it.
@@ -42,11 +42,17 @@ impl std::error::Error for Unreadable {}
 impl<'a> Source<'a> {
     /// Reads a trace in UTF-8. Reports use `name` for it.
     pub fn new(name: &str, reader: impl BufRead + 'a) -> Source<'a> {
-        let (name, reader) = (name.to_owned(), Box::new(reader));
-        Source { name, reader, line: 0, text: String::new(), bytes: Vec::new() }
+        Source {
+            name: name.to_owned(),
+            reader: Box::new(reader),
+            line_end: b'\n',
+            line: 0,
+            text: String::new(),
+            bytes: Vec::new(),
+        }
     }
 
-    /// Opens a file in any encoding that `quorate-text` knows, or a pipe in UTF-8.
+    /// Opens a file or a pipe in UTF-8, or in UTF-16 with a byte order mark.
     ///
     /// # Errors
     /// If the file cannot be read.
@@ -54,26 +60,19 @@ impl<'a> Source<'a> {
         let name = path.display().to_string();
         let failed = |error: io::Error| Unreadable {
             message: format!("{name}: {error}; expected a file with a trace"),
-            is_missing: !matches!(error.kind(), ErrorKind::FileTooLarge | ErrorKind::InvalidData),
+            is_missing: true,
         };
         let mut reader = quorate_text::open(path).map_err(failed)?;
-        let start = reader.fill_buf().map_err(failed)?;
-        let is_wide = start.iter().take(4).any(|byte| *byte == 0);
-        let has_other_line_ends = start.contains(&b'\r') && !start.contains(&b'\n');
-        if (is_wide || has_other_line_ends) && path.is_file() {
-            // A file that is cut short may end within a character.
-            let text = quorate_text::read_lossy(path, MAX_CONVERTED).map_err(failed)?;
-            let text = text.trim_end_matches(char::REPLACEMENT_CHARACTER).to_owned();
-            return Ok(Source::new(&name, Cursor::new(text)));
-        }
-        Ok(Source::new(&name, reader))
+        let line_end = quorate_text::line_end(reader.fill_buf().map_err(failed)?);
+        Ok(Source { line_end, ..Source::new(&name, reader) })
     }
 
     /// Moves to the next line that is not empty. Returns whether there is one.
     pub(crate) fn advance(&mut self) -> Result<bool, Unreadable> {
         loop {
             self.bytes.clear();
-            let read = self.reader.by_ref().take(MAX_LINE + 1).read_until(b'\n', &mut self.bytes);
+            let mut limited = self.reader.by_ref().take(MAX_LINE + 1);
+            let read = limited.read_until(self.line_end, &mut self.bytes);
             if read.as_ref().is_ok_and(|length| *length == 0) {
                 return Ok(false);
             }
@@ -82,15 +81,23 @@ impl<'a> Source<'a> {
             if length as u64 > MAX_LINE {
                 return Err(self.malformed("more than 64 MiB; expected one event in each line"));
             }
-            // A power failure can leave zeros at the end of a file.
-            while self.bytes.pop_if(|byte| *byte == 0).is_some() {}
+
+            // A power failure can leave zeros, or a part of a character, at the end of a file.
+            while self.bytes.pop_if(|byte| matches!(*byte, 0 | INVALID)).is_some() {}
+            let is_first = self.text.is_empty();
+            if is_first && self.bytes.contains(&0) {
+                return Err(self.malformed(NOT_TEXT));
+            }
+
             let text = match str::from_utf8(&self.bytes) {
                 Ok(text) => text,
-                // The file ends within a character.
+                // The reader that was passed to `new` ends within a character.
                 Err(error) if error.error_len().is_none() => {
                     str::from_utf8(&self.bytes[..error.valid_up_to()]).unwrap_or_default()
                 }
-                Err(_) => return Err(self.malformed("another encoding; expected UTF-8")),
+                Err(_) => {
+                    return Err(self.malformed("text that is not Unicode; save the file as UTF-8"));
+                }
             };
             let text = text.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
             if !text.is_empty() {

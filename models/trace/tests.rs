@@ -408,6 +408,58 @@ fn names_numbers_and_values_have_the_forms_of_any_language() {
     }
 }
 
+/// Returns the verdict on a file with these bytes, or the reason why it has none.
+fn verdict_of_saved(name: &str, bytes: &[u8]) -> String {
+    let path = std::env::temp_dir().join(format!("quorate-{name}-{}", std::process::id()));
+    std::fs::write(&path, bytes).expect("written");
+    let result = audit(vec![Source::open(&path).expect("a file")], Options::default());
+    std::fs::remove_file(&path).expect("removed");
+    match result {
+        Ok(report) => format!("holds: {}", report.holds()),
+        Err(error) => error.message.replace(&path.display().to_string(), name),
+    }
+}
+
+fn utf16(text: &str) -> Vec<u8> {
+    text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+#[test]
+fn undecodable_values_are_refused_and_the_replacement_character_is_a_value() {
+    let run = file(HEADER, &format!("{ELECTED}; b follower 1 a 0 0 1z; b sync"), None);
+    let with =
+        |led: &str, own: &str| format!("\u{feff}{run}").replace("\"x\"", led).replace("\"z\"", own);
+    let real = with("\"\u{fffd}\"", "\"\u{fffd}\"");
+    assert_eq!(verdict_of_saved("values", real.as_bytes()), "holds: true");
+    assert_eq!(verdict_of_saved("values", &utf16(&real)), "holds: true");
+
+    // The two signs become letters of Latin-1, or surrogates without a partner.
+    let different = with("\"<\"", "\">\"");
+    let latin =
+        different.bytes().map(|byte| if b"<>".contains(&byte) { byte | 0xc0 } else { byte });
+    let unpaired = different.encode_utf16().map(|unit| match unit {
+        0x3c | 0x3e => unit | 0xd800,
+        _ => unit,
+    });
+    for bytes in [Vec::from_iter(latin), unpaired.flat_map(u16::to_le_bytes).collect()] {
+        let refusal = verdict_of_saved("values", &bytes);
+        assert!(refusal.ends_with("text that is not Unicode; save the file as UTF-8"), "{refusal}");
+    }
+}
+
+#[test]
+fn saved_files_may_have_carriage_returns_and_a_damaged_end() {
+    let run = file(HEADER, ELECTED, None);
+    let with_returns = run.replace('\n', "\r");
+    let wide = utf16(&format!("\u{feff}{with_returns}"));
+    for bytes in [with_returns.as_bytes(), &wide, &[&wide[..], &[0; 7]].concat()] {
+        assert_eq!(verdict_of_saved("forms", bytes), "holds: true");
+    }
+
+    let unmarked = verdict_of_saved("forms", &utf16(&run));
+    assert_eq!(unmarked, "forms:1: a zero byte; save the file as UTF-8, without compression");
+}
+
 #[test]
 fn integers_of_any_size_are_compared_exactly() {
     let run = file(HEADER, &format!("{ELECTED}; b follower 1 a 0 0 1z; b sync"), None);

@@ -111,6 +111,14 @@ fn all_notations_give_the_same_report() {
 }
 
 #[test]
+fn replacement_character_is_a_value_beside_an_undecodable_comment() {
+    let mut session = Session::new("history_replacement");
+    let history = edn("0 invoke put [\"\u{fffd}\"]\n1 invoke get nil\n1 ok get [\"\u{fffd}\"]");
+    let bytes = [b"; caf\xe9\n", history.as_bytes()].concat();
+    assert_eq!(report(&mut session, bytes, "")["verdict"], "holds");
+}
+
+#[test]
 fn values_are_compared_exactly() {
     let mut session = Session::new("history_values");
     let mut check = |notation: fn(&str) -> String, one: &str, other: &str, verdict: &str| {

@@ -19,9 +19,12 @@ impl TextFile {
         quorate_text::read(file, self.max_bytes).map_err(|error| self.failure(file, &error))
     }
 
-    /// Reads a file in which only comments have other characters than ASCII, in any encoding.
+    /// Reads a file in which only comments have other characters than ASCII. They need not be UTF-8.
     pub(crate) fn read_lossy(&self, file: &Path) -> Result<String, Failure> {
-        quorate_text::read_lossy(file, self.max_bytes).map_err(|error| self.failure(file, &error))
+        let failed = |error| self.failure(file, &error);
+        let text = quorate_text::read_lossy(file, self.max_bytes).map_err(failed)?;
+        quorate_text::must_have_no_zero(text.as_bytes()).map_err(failed)?;
+        Ok(text)
     }
 
     /// Reads a file of this kind. Returns nothing if it does not exist.

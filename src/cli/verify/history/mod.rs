@@ -74,7 +74,16 @@ pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Ex
         Failure::new(Exit::BadData, message)
     };
     let paired = |events: &[Event<'_>]| Operations::of(events, *object, initial.as_ref());
-    let mut events = notation::events(&text).map_err(refused)?;
+
+    let events = notation::events(&text);
+    let has_no_event = events.as_ref().map_or_else(|error| error.line == 1, Vec::is_empty);
+    if has_no_event {
+        // Strings and ignored lines may have zero bytes, so these only explain a failure.
+        let checked = quorate_text::must_have_no_zero(text.as_bytes());
+        checked.map_err(|error| HISTORY.failure(file, &error))?;
+    }
+
+    let mut events = events.map_err(refused)?;
     completions::must_keep_keys(&events, *object).map_err(refused)?;
     late_arguments::fill(&mut events, *object).map_err(refused)?;
     let mut operations = paired(&events).map_err(refused)?;
