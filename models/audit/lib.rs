@@ -57,14 +57,13 @@
 //! 3. The checks of each step: `WindowChecker` of `quorate-specification`, and its
 //!    `Monitor` for the properties of [`audit_with`].
 //! 4. The audit of running servers: `live`.
-//! 5. Recordings in files: `recording`, and `compat` for those of earlier releases.
+//! 5. Recordings in files: `recording`, and `recording_1` for those of format 1.
 //! 6. Their audit: `merge`, with a `lane` for each server. It begins in the middle of a run with a
 //!    `cut`, for which each server is replayed `alone`. `applied` compares the committed entries
 //!    also then. `observe` reports the steps.
 
 mod alone;
 mod applied;
-mod compat;
 mod cut;
 mod input;
 mod lane;
@@ -73,6 +72,7 @@ mod merge;
 mod observe;
 mod part;
 mod recording;
+mod recording_1;
 mod replica;
 mod report;
 mod restore;

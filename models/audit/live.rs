@@ -3,8 +3,8 @@
 #[cfg(test)]
 mod tests;
 
-use crate::compat::Version;
 use crate::input::RecordedInput;
+use crate::recording_1::Version;
 use crate::run::Run;
 use quorate_cluster::{Action, NetworkKind, Setup};
 use quorate_core::{Configuration, Input, Message, Parameters, ServerId, State};

@@ -7,10 +7,10 @@
 //! in the recordings of earlier releases, which repeat it unchanged. A vote request that the
 //! runtime repeats ([`VoteRequests`]) counts as sent again.
 
-use crate::compat::Version;
 use crate::input::{RecordedInput, with_commands, without_commands};
 use crate::part::{bare_round, part_of};
 use crate::recording::summary::Summary;
+use crate::recording_1::Version;
 use crate::replica::{self, DURABLE_WRITES_SURVIVE, INPUTS_EXPLAIN_STATE, Replica};
 use crate::restore;
 use crate::split_messages::SplitMessages;

@@ -4,8 +4,8 @@
 //! A server that is killed leaves only whole blocks. After a power failure, the end of a file may
 //! be missing, or be zero from the beginning of a block or of a sector. Everything else is damage.
 
-use crate::compat::{FIRST_MAGIC, Version};
 use crate::recording::RecordFile;
+use crate::recording_1::{FIRST_MAGIC, Version};
 use std::sync::Arc;
 
 /// The first bytes of a file. The last ones are the version of the format.

@@ -1,11 +1,11 @@
 //! Reads one server's recording, file by file.
 
-use crate::compat::Version;
 use crate::input::RecordedInput;
 use crate::recording::RecordFile;
 use crate::recording::block::{Blocks, End, HEADER, MAGIC, version};
 use crate::recording::record::{Opening, Reason, batch, opening};
 use crate::recording::summary::Summary;
+use crate::recording_1::Version;
 use quorate_core::{Parameters, ServerId, State};
 use std::collections::VecDeque;
 use std::fmt;

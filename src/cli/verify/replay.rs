@@ -4,12 +4,12 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file::must_be_writable;
 use crate::cli::shell::terminal::{Colour, coloured, print, print_unwrapped};
 use crate::cli::shell::text::count;
-use crate::cli::verify::compat::old_record;
 use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::diagram::diagram;
 use crate::cli::verify::explore;
 use crate::cli::verify::export::Export;
 use crate::cli::verify::invariants::{self, Invariants};
+use crate::cli::verify::scenario_1;
 use crate::cli::verify::stories::read;
 use quorate_specification::custom::Properties;
 use quorate_specification::{Replay, Scenario, abridged_record, first_difference, record, replay};
@@ -89,7 +89,7 @@ fn difference(text: &str, run: &Replay) -> String {
     let mut out = String::new();
     // The record may be in today's words, or in those of release 833d06f.
     if let Some(line) = first_difference(text, run)
-        && let Some(old) = old_record::first_difference(text, &record_like(text, run))
+        && let Some(old) = scenario_1::first_difference(text, &record_like(text, run))
     {
         let line = line.max(old);
         let _ = writeln!(out, "DIFFERS from the record in the file, from line {line}");

@@ -1,7 +1,7 @@
-//! Compares a record that release 833d06f wrote with today's record of a run.
+//! Reads the results in stored scenarios of format version 1, as release 833d06f worded them.
 //!
-//! Both belong to version 1 of the scenario format, but describe the same run in other words. This
-//! module removes the differences from both, and keeps all actions, effects and states.
+//! Today's record has the same version, but describes the same run in other words. This module
+//! removes the differences from both, and keeps all actions, effects and states.
 
 /// Phrases of that release, and today's.
 const REWORDED: [(&str, &str); 5] = [
@@ -13,7 +13,7 @@ const REWORDED: [(&str, &str); 5] = [
 ];
 
 /// Returns the number of the first line of `old` whose meaning differs from that in `today`.
-pub(crate) fn first_difference(old: &str, today: &str) -> Option<usize> {
+pub(super) fn first_difference(old: &str, today: &str) -> Option<usize> {
     let mut pairs = meanings(old, true).zip(meanings(today, false));
     pairs.find(|((_, then), (_, now))| then != now).map(|((number, _), _)| number)
 }

@@ -1,4 +1,6 @@
-//! Replays the recordings of earlier releases with the rules of their core.
+//! Replays stored recordings of format 1, which begin with `QUORREC1`.
+//!
+//! The core that wrote them had another rule for votes, so their inputs are translated.
 
 use quorate_core::{Input, LogPosition, Message, State};
 

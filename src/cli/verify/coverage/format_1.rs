@@ -1,4 +1,4 @@
-//! The items that the writer of a coverage file of version 1 knew.
+//! Reads stored coverage files of format version 1: lists the items that their writer knew.
 //!
 //! Such a file lists only what its runs have reached. Three releases wrote this version, and each
 //! has more items than the one before. These lists are final, because later releases write
@@ -50,7 +50,7 @@ const THIRD: &str = "learner_acknowledged elected_while_joint read_served_while_
 
 /// Returns the items of the earliest release that can have written a file. Only the first release
 /// calls its goals witnesses. The other two differ only in the items that a file can name.
-pub(crate) fn known(coverage: &Coverage, has_witnesses: bool) -> Vec<Item> {
+pub(super) fn known(coverage: &Coverage, has_witnesses: bool) -> Vec<Item> {
     let is_in = |list: &str, item: &Item| list.split_whitespace().any(|name| name == item.name);
     let releases: &[&str] = if has_witnesses {
         &[FIRST]
