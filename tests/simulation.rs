@@ -3,7 +3,7 @@
 use quorate_cluster::{Action, ActionKind, Cluster, NetworkKind, Setup};
 use quorate_core::{Parameters, RequestId, ServerId};
 use quorate_models::Stopper;
-use quorate_models::simulation::minimise::{minimise, minimise_until, minimise_with};
+use quorate_models::simulation::minimise::minimise;
 use quorate_models::simulation::{
     Checks, Failure, Faults, Plan, Settings, SimulationResult, Summary, run_episode, simulate,
     simulate_with_settings,
@@ -187,15 +187,20 @@ fn assert_replays(failure: &Failure) {
     assert_eq!(run.performed.len(), failure.actions.len(), "{script}");
 }
 
+/// Minimises a failure of a built-in property to the end.
+fn minimal_form(found: &Failure) -> Failure {
+    minimise(found, Settings::new(None, &Properties::default()), &mut |_| false).failure
+}
+
 #[test]
 fn minimised_failure_needs_every_action() {
     for seed in 1..=5 {
         let found = failure(&with_wipes(3, seed, 10_000));
-        let minimal = minimise(&found, None);
+        let minimal = minimal_form(&found);
         assert_eq!(minimal.violation.property, found.violation.property);
         assert!(minimal.actions.len() <= found.actions.len());
         assert_replays(&minimal);
-        let again = minimise(&minimal, None);
+        let again = minimal_form(&minimal);
         assert_eq!(again, minimal, "seed {seed}: not minimal");
     }
 }
@@ -231,16 +236,19 @@ fn minimising_removes_a_write_that_only_shifts_later_messages() {
     // The vote request of n2 names the index of the write.
     let violation = custom.check_state(&cluster).expect_err("n2 leads term 2");
     let found = Failure { episode: 0, violation, setup, actions };
-    let minimal = minimise_with(&found, None, &custom, &mut |_| false).failure;
+    let minimal = minimise(&found, Settings::new(None, &custom), &mut |_| false).failure;
     assert!(!minimal.actions.contains(&write), "{}", minimal.script());
 }
 
 #[test]
 fn stopped_minimisation_keeps_its_progress() {
     let found = failure(&with_wipes(3, 1, 10_000));
-    let unchanged = minimise_until(&found, None, &mut |_| true);
+    let custom = Properties::default();
+    let settings = Settings::new(None, &custom);
+
+    let unchanged = minimise(&found, settings, &mut |_| true);
     assert_eq!((&unchanged.failure, unchanged.is_minimal), (&found, false));
-    let shorter = minimise_until(&found, None, &mut |length| length < found.actions.len());
+    let shorter = minimise(&found, settings, &mut |length| length < found.actions.len());
     assert!(!shorter.is_minimal && shorter.failure.actions.len() < found.actions.len());
     assert_replays(&shorter.failure);
 }
@@ -254,7 +262,7 @@ fn failed_recovery_is_minimised() {
     let cluster = Cluster::new(&setup);
     let violation = recover(&setup, &cluster).expect_err("no command is accepted");
     let actions = vec![Action::Heal, Action::Heal];
-    let minimal = minimise(&Failure { episode: 0, violation, setup, actions }, None);
+    let minimal = minimal_form(&Failure { episode: 0, violation, setup, actions });
     assert_eq!(minimal.violation.property, RECOVERABILITY);
     assert_eq!(minimal.actions.len(), 1, "minimising keeps one action");
 }

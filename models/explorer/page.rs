@@ -89,17 +89,9 @@ pub fn saved(name: &str, run: &Steps) -> String {
 /// Returns a page with a run of another implementation, which has no scenario.
 ///
 /// `about` has a title and paragraphs, `frames` have the form of those in [`Steps`], and `rules`
-/// are the names and meanings of what was checked.
+/// are the names and meanings of what was checked. `custom` has the properties of the user, and
+/// `is_incomplete` says that the check has no verdict.
 pub fn foreign<'a>(
-    about: &[String],
-    frames: &[Value],
-    rules: impl Iterator<Item = (&'a str, &'a str)>,
-) -> String {
-    foreign_with(about, frames, rules, &Properties::default(), false)
-}
-
-/// Does the same as [`foreign`] for a check that has properties of the user, or no verdict.
-pub fn foreign_with<'a>(
     about: &[String],
     frames: &[Value],
     rules: impl Iterator<Item = (&'a str, &'a str)>,

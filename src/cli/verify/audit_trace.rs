@@ -9,7 +9,7 @@ use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped}
 use crate::cli::shell::values::Format;
 use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::invariants;
-use quorate_explorer::foreign_with;
+use quorate_explorer::foreign;
 use quorate_specification::custom::Properties;
 use quorate_trace::{
     Deviation, Finding, Harm, Options, Report, ServerSummary, Source, Unreadable, audit, rules,
@@ -175,7 +175,7 @@ fn page(report: &Report, custom: &Properties) -> String {
     about.extend(report.method().map(|method| format!("Checked: {method}")));
     about.push(report.limits().join(" "));
     let is_incomplete = conclusion(report, custom) == Conclusion::Incomplete;
-    foreign_with(&about, &report.frames, report.rules(), custom, is_incomplete)
+    foreign(&about, &report.frames, report.rules(), custom, is_incomplete)
 }
 
 fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {

@@ -5,7 +5,7 @@ use super::space::Space;
 use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{count, grouped, seconds};
 use crate::cli::verify::simulate::minimise::TIME_LIMIT;
-use quorate_models::simulation::minimise::minimise_with_settings;
+use quorate_models::simulation::minimise::minimise;
 use quorate_models::simulation::{Checks, Failure, Faults, Plan, Settings, simulate_with_settings};
 use quorate_models::{Report, StopReason};
 use std::time::Instant;
@@ -106,7 +106,7 @@ fn minimised(question: &Question<'_>, found: &Failure, settings: Settings<'_>) -
             || question.arguments.time_limit.is_some_and(|limit| elapsed >= limit)
             || begun.elapsed() >= TIME_LIMIT
     };
-    let run = minimise_with_settings(found, settings, &mut is_stopped).failure;
+    let run = minimise(found, settings, &mut is_stopped).failure;
     progress_line.end();
 
     let origin = Origin::RandomRun { setting: run.setup.to_string() };

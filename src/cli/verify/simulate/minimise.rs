@@ -4,7 +4,7 @@ use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{count, seconds};
 use crate::cli::verify::diagram;
 use quorate_models::Stopper;
-use quorate_models::simulation::minimise::{Minimised, minimise_with_settings};
+use quorate_models::simulation::minimise::{self, Minimised};
 use quorate_models::simulation::{Failure, Settings};
 use quorate_specification::custom::EVALUATION;
 use std::time::{Duration, Instant};
@@ -33,7 +33,7 @@ pub(crate) fn minimise(
         announce(failure.violation.property, &failure.violation.why, limit);
     }
     let (begun, mut line, mut performed) = (Instant::now(), ProgressLine::new(), 0.0);
-    let minimised = minimise_with_settings(failure, settings, &mut |length| {
+    let minimised = minimise::minimise(failure, settings, &mut |length| {
         let elapsed = begun.elapsed();
         performed += 1.0;
         line.show(elapsed, || {
