@@ -4,8 +4,7 @@
 //! and expressions to the file that declares the item, also through re-exports.
 //!
 //! A module and the modules inside it may use each other: the outer one declares the
-//! common types and lists its parts. A file `deprecated.rs` only gives old names to the items of
-//! other files, which re-export them, so it does not count.
+//! common types and lists its parts.
 
 use crate::source::{File, line_of, without_test_modules};
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,8 +82,7 @@ impl<'a> Modules<'a> {
             let folder = name.rsplit_once('/').filter(|(_, end)| is_folder(end));
             folder.map_or(name, |(folder, _)| folder).to_string()
         };
-        let files = files.iter().filter(|file| !file.path.ends_with("/deprecated.rs"));
-        Modules(files.map(|file| (name(file), Module::read(file))).collect())
+        Modules(files.iter().map(|file| (name(file), Module::read(file))).collect())
     }
 
     /// Returns the modules that a module imports, with the position of the first path to each.
