@@ -1,7 +1,7 @@
 //! Client threads that send the workload of the simulation to random servers.
 
 use crate::workload::races::MAX_PADDING;
-use crate::workload::{Call, ClockErrors, Lifetime, Recorder};
+use crate::workload::{Call, ClockErrors, Recorder};
 use quorate_kv::resp::{self, Value};
 use quorate_linearizability::Object;
 use quorate_linearizability::key_value::{Request, bytes};
@@ -30,10 +30,6 @@ const MAX_EARLY: Duration = Duration::from_millis(2);
 /// within a round trip. This allows 350 ms for each, after which followers may replace the leader.
 const MAX_LATE: Duration = Duration::from_millis(2 * 350 + 5);
 
-/// The error in both directions before cluster version 3, for which the guide promises no bound.
-/// Servers announce their clocks twice a second, and a server that hangs reads old ones.
-const OLD_CLOCK_ERROR: Duration = Duration::from_millis(700);
-
 /// The client of the final reads.
 const READER: u64 = 999;
 
@@ -59,8 +55,6 @@ struct LoadState {
     acknowledged: AtomicU64,
     /// The number of writes that a server has left in doubt.
     in_doubt: AtomicU64,
-    /// The time from which the cluster is known to have version 3.
-    exact_since: AtomicU64,
 }
 
 impl LoadState {
@@ -99,7 +93,6 @@ impl Load {
             is_paused: AtomicBool::new(false),
             acknowledged: AtomicU64::new(0),
             in_doubt: AtomicU64::new(0),
-            exact_since: AtomicU64::new(u64::MAX),
         });
         let client = |number| {
             let shared = Arc::clone(&shared);
@@ -109,28 +102,11 @@ impl Load {
         Load { shared, clients }
     }
 
-    /// Lets clients send transactions, and demands exact expiry from now on.
-    pub(crate) fn use_transactions(&self) {
-        self.shared.recorder().transactions.is_enabled = true;
-    }
-
-    /// Lets clients send scripts, and pipelines that mix all kinds of commands.
-    pub(crate) fn use_mixed_pipelines(&self) {
-        let mut recorder = self.shared.recorder();
-        recorder.pipelines.is_enabled = true;
-        recorder.transactions.has_scripts = true;
-    }
-
     /// Lets one of `rarity` requests begin a race.
     pub(crate) fn use_races(&self, rarity: u8) {
         let mut recorder = self.shared.recorder();
         recorder.races.rarity = Some(rarity);
         recorder.races.max_padding = MAX_PADDING;
-    }
-
-    /// Demands that no deadline from now on ends early. The cluster must have version 3.
-    pub(crate) fn forbid_early_expiry(&self) {
-        self.shared.exact_since.store(self.shared.now(), Ordering::Relaxed);
     }
 
     /// Lets clients connect to another server, too.
@@ -235,14 +211,9 @@ impl LoadResult {
             recorder.transactions.history.operations().map(|(_, op)| op.completed.is_some());
         let are_known: Vec<bool> = basic.chain(others).collect();
         let (count, known) = (are_known.len(), are_known.iter().filter(|known| **known).count());
-        let clocks = |life: Lifetime| {
-            if life.sent < self.0.exact_since.load(Ordering::Relaxed) {
-                return ClockErrors::within(nanoseconds(OLD_CLOCK_ERROR));
-            }
-            ClockErrors { early: Some(nanoseconds(MAX_EARLY)), late: Some(nanoseconds(MAX_LATE)) }
-        };
         println!("{count} operations, {} with an unknown outcome", count - known);
         assert!(known > 500, "{known} operations are too few");
+        let clocks = |_| ClockErrors { early: nanoseconds(MAX_EARLY), late: nanoseconds(MAX_LATE) };
         let is_complete = recorder.check(&clocks).unwrap_or_else(|anomaly| panic!("{anomaly:?}"));
         assert!(is_complete, "INCOMPLETE: the search for a linearization is out of budget");
         (count, count - known)
@@ -338,13 +309,13 @@ impl LoadClient {
         }
         let (mut recorder, now) = (self.shared.recorder(), self.shared.now());
         let mut calls = recorder.next_calls(self.number, &mut self.random, now);
-        let is_pipelined = recorder.pipelines.is_enabled && self.random.u8(..4) > 0;
+        let is_pipelined = self.random.u8(..4) > 0;
         if is_pipelined && self.random.u8(..10) == 0 {
             for _ in 0..self.random.u8(1..=4) {
                 calls.extend(recorder.next_calls(self.number, &mut self.random, now));
             }
         }
-        let leaves = recorder.transactions.is_enabled && self.random.u16(..400) == 0;
+        let leaves = self.random.u16(..400) == 0;
         if leaves {
             calls.extend(recorder.unfinished_transaction(now));
         }

@@ -20,8 +20,6 @@ fn one_order_explains_reads_between_the_writes_of_other_clients() {
     };
     let load = Load::start(options, cluster.client_ports());
     load.use_races(1);
-    load.use_transactions();
-    load.use_mixed_pipelines();
 
     load.wait_for_interleaved_pipelines(INTERLEAVED);
     load.stop().assert_one_order(&mut cluster.connect(leader));

@@ -27,7 +27,7 @@ use crate::recordings::audit;
 use crate::workload::races::USUAL_RARITY;
 use faults::FaultSchedule;
 use quorate_kv::resp::Value;
-use quorate_runtime::NEWEST_VERSION;
+use quorate_runtime::OLDEST_VERSION;
 use quorate_support::{Cluster, wait_until};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -115,6 +115,10 @@ impl Torture {
             cluster.set_data_directory(ON_SMALL_DISK, data);
         }
         cluster.start_all();
+        if previous.is_some() {
+            // Release 0.1.8 refuses transactions until it has raised the version of a new cluster.
+            upgrades::wait_for_version(&cluster, OLDEST_VERSION);
+        }
         let options = LoadOptions {
             clients: 8,
             seed: seed << 8,
@@ -122,13 +126,7 @@ impl Torture {
             max_pause: Duration::from_millis(20),
         };
         let load = Load::start(options, cluster.client_ports());
-        load.use_transactions();
-        load.use_mixed_pipelines();
         load.use_races(USUAL_RARITY);
-        if previous.is_none() {
-            upgrades::wait_for_version(&cluster, NEWEST_VERSION);
-            load.forbid_early_expiry();
-        }
         let (random, start) = (fastrand::Rng::with_seed(seed), Instant::now());
         let (longest, rounds) = (Duration::ZERO, 0);
         let (members, load, leader, in_doubt) = ([0, 1, 2], Some(load), 0, 0);

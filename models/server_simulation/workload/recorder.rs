@@ -16,8 +16,6 @@ impl Recorder {
     pub(crate) fn for_plan(plan: &Plan) -> Recorder {
         let mut recorder = Recorder::default();
         recorder.longest = plan.longest_value();
-        (recorder.transactions.is_enabled, recorder.pipelines.is_enabled) = (true, true);
-        recorder.transactions.has_scripts = true;
         recorder.races.rarity = Some(USUAL_RARITY);
         // A pipeline reads a value several times, yet must be as fast as the longest write.
         recorder.races.max_padding = MAX_PADDING.min(plan.longest_value() / 8);
@@ -77,7 +75,6 @@ mod tests {
         let mut random = fastrand::Rng::with_seed(1);
         let (mut recorder, (set, words), time_to_live) = loop {
             let mut recorder = Recorder::default();
-            recorder.transactions.is_enabled = true;
             let (call, words) = recorder.next_calls(1, &mut random, 0).remove(0);
             if let [_, key, _, _, time] = &words[..]
                 && let Ok(time @ 100..) = time.parse::<i64>()
@@ -131,7 +128,7 @@ mod tests {
     /// Returns the verdict on the replies to a WATCH of missing keys and its EXEC. Nobody writes.
     fn watch_and_execute(exact: ExactWatches, replies: [Value; 2]) -> Result<bool, Anomaly> {
         let (mut recorder, mut random) = (Recorder::default(), fastrand::Rng::with_seed(1));
-        (recorder.transactions.is_enabled, recorder.transactions.exact_watches) = (true, exact);
+        recorder.transactions.exact_watches = exact;
         for ((word, now), reply) in [("WATCH", 0), ("EXEC", 2)].into_iter().zip(replies) {
             loop {
                 let (call, words) = recorder.next_calls(1, &mut random, now).pop().expect("a call");
@@ -154,15 +151,14 @@ mod tests {
         assert_eq!(check(exactly([Value::OK, discarded()])), REPLIES_FIT_REQUESTS);
         assert_eq!(check(exactly([failed(), Value::Null])), REPLIES_FIT_REQUESTS);
         assert_eq!(exactly([failed(), discarded()]), Ok(true));
-        for exact in [ExactWatches::None, ExactWatches::OfExistingKeys] {
-            assert_eq!(watch_and_execute(exact, [Value::OK, Value::Null]), Ok(true));
-        }
+
+        let aborted = [Value::OK, Value::Null];
+        assert_eq!(watch_and_execute(ExactWatches::OfExistingKeys, aborted), Ok(true));
     }
 
     /// Returns the verdict on the replies to the first two APPENDs of a pipeline.
     fn append_twice(replies: [Value; 2]) -> Result<(), Anomaly> {
         let (mut recorder, mut random) = (Recorder::default(), fastrand::Rng::with_seed(1));
-        recorder.pipelines.is_enabled = true;
         let calls = std::iter::repeat_with(|| recorder.next_calls(1, &mut random, 0)).flatten();
         let appends: Vec<_> = calls.filter(|(_, words)| words[0] == "APPEND").take(2).collect();
         let mut answered = appends.into_iter().zip(replies);
@@ -185,9 +181,6 @@ mod tests {
     fn answer_pipeline(commands: &[&str], replies: &[Value]) -> Result<(), Anomaly> {
         let draw = |seed| {
             let mut recorder = Recorder::default();
-            recorder.pipelines.is_enabled = true;
-            recorder.transactions.is_enabled = true;
-            recorder.transactions.has_scripts = true;
             let mut calls = recorder.next_calls(1, &mut fastrand::Rng::with_seed(seed), 0);
             calls.retain(|(call, _)| matches!(call, Call::Pipeline(_)));
             let names = Vec::from_iter(calls.iter().map(|(_, words)| words[0].as_str()));

@@ -28,24 +28,19 @@ const MILLISECOND: Time = 1_000_000;
 /// The distance between two written numbers. Increments lead to none of the others.
 pub(crate) const STRIDE: u64 = 100_000;
 
-/// For the first epochs, the suffix that puts the counter into the same bucket as the first value.
-/// At cluster version 2, WATCH cannot tell such keys apart: their SipHash ends in the same 16 bits.
-const COLLISIONS: [u32; 10] =
-    [139_857, 171_509, 59_730, 4_898, 180_824, 52_586, 56_868, 5_891, 27_547, 156_809];
-
-/// The amounts by which the clocks of the servers may move a deadline. `None` is no bound.
+/// The amounts by which the clocks of the servers may move a deadline.
 pub(crate) struct ClockErrors {
     /// Counted from the request.
-    pub(crate) early: Option<Time>,
+    pub(crate) early: Time,
     /// Counted from the reply.
-    pub(crate) late: Option<Time>,
+    pub(crate) late: Time,
 }
 
 #[cfg(test)]
 impl ClockErrors {
     /// Returns the same bound for both directions.
     pub(crate) fn within(most: Time) -> ClockErrors {
-        ClockErrors { early: Some(most), late: Some(most) }
+        ClockErrors { early: most, late: most }
     }
 }
 
@@ -88,8 +83,6 @@ impl TransactionCall {
 struct OpenWatch {
     id: OperationId,
     epoch: u64,
-    /// The promise at the time of the WATCH.
-    exact: ExactWatches,
 }
 
 /// A step that sets a deadline.
@@ -146,10 +139,7 @@ impl Draft<'_> {
         let key = &shared_key(epoch, self.random.bool());
         match self.random.u8(..16) {
             0..7 => self.get(key),
-            7..10 => {
-                let suffix = COLLISIONS.get(epoch as usize).unwrap_or(&0);
-                self.increment(&format!("total{epoch}:{suffix}"));
-            }
+            7..10 => self.increment(&format!("total{epoch}")),
             10..13 => {
                 let value = self.new_value();
                 let set = basic::Request::Set(bytes(key), bytes(&value));
@@ -179,10 +169,6 @@ pub(super) fn shared_key(epoch: u64, is_first: bool) -> String {
 #[derive(Default)]
 pub(crate) struct TransactionRecorder {
     pub(crate) history: History<Request, Response>,
-    /// Whether all servers have transactions and exact expiry. Release 59e9f2e has neither.
-    pub(crate) is_enabled: bool,
-    /// Whether all servers have scripts.
-    pub(crate) has_scripts: bool,
     pub(crate) exact_watches: ExactWatches,
     /// For each WAITWATCH with a reply, its WATCH, and the time from its request to that reply.
     waits: Vec<(OperationId, Range<Time>)>,
@@ -207,11 +193,11 @@ impl TransactionRecorder {
         now: Time,
     ) -> Calls {
         let (watched, epoch) = (self.watches.get(&client).map(|watch| watch.epoch), now / EPOCH);
-        let kind = if self.is_enabled { random.u8(..16) } else { random.u8(..10) };
+        let kind = random.u8(..16);
         if kind >= 13 && watched.is_none() {
             return vec![self.watch(client, random, now)];
         }
-        let is_script = self.has_scripts && random.u8(..4) == 0;
+        let is_script = random.u8(..4) == 0;
         // Each EXEC ends the watch, so a transaction on a lease would join it to the watched keys.
         let is_lease = kind < 8 || kind == 10 && watched.is_none();
         let (is_multi, lease) = (kind >= 10, format!("lease{epoch}:{}", random.u8(..2)));
@@ -227,9 +213,8 @@ impl TransactionRecorder {
         let open = if is_multi && !is_script { self.watches.remove(&client) } else { None };
         let watch = open.as_ref().and_then(|open| self.confirmed(open));
         let id = self.history.invoke(client, Request::Execute(watch, steps), now);
-        let is_exact = is_lease && self.is_enabled;
         for (deadline, time_to_live) in deadlines {
-            self.leases.push(Lease { id, deadline, time_to_live, is_exact });
+            self.leases.push(Lease { id, deadline, time_to_live, is_exact: is_lease });
         }
         let call = |kind| Call::Transaction(TransactionCall { id, kind });
         if is_script {
@@ -288,7 +273,7 @@ impl TransactionRecorder {
         self.last += 1;
         let watch = Watch::new(keys.iter().map(|key| bytes(key)).collect(), self.last);
         let id = self.history.invoke(client, Request::Watch(watch), now);
-        self.watches.insert(client, OpenWatch { id, epoch, exact: self.exact_watches });
+        self.watches.insert(client, OpenWatch { id, epoch });
         let words = ["WATCH".into()].into_iter().chain(keys.iter().cloned()).collect();
         (Call::Transaction(TransactionCall { id, kind: CallKind::Watch }), words)
     }
@@ -343,8 +328,7 @@ impl TransactionRecorder {
         let Some((watch, (since, _))) = self.confirmed(open).zip(reply) else { return false };
         // A key that was found after the WATCH has either existed then, or has changed.
         let is_found = |key: &Bytes| self.found.get(key).is_some_and(|at| at > since);
-        match open.exact {
-            ExactWatches::None => false,
+        match self.exact_watches {
             ExactWatches::OfExistingKeys => watch.keys.iter().all(is_found),
             ExactWatches::All => true,
         }
@@ -420,8 +404,7 @@ impl TransactionRecorder {
         now: Time,
     ) -> Result<(), String> {
         let operation = self.history.get(call.id).ok_or("a reply to a discarded request")?;
-        // Only earlier releases answer nil after a WATCH that has failed.
-        if self.has_failed_watch(call) && self.exact_watches != ExactWatches::None {
+        if self.has_failed_watch(call) {
             return Err(format!("EXEC was answered with {reply:?}, although its WATCH has failed"));
         }
         if let CallKind::Wait { watch, timeout, .. } = call.kind {
@@ -484,9 +467,9 @@ impl TransactionRecorder {
             let answered = set.completed.as_ref().map(|(at, _)| *at);
             let life = Lifetime { sent: set.invoked, answered, time_to_live: *time_to_live };
             let ClockErrors { early, late } = clocks(life);
-            let lives = early.map_or(0, |early| time_to_live.saturating_sub(early));
+            let lives = time_to_live.saturating_sub(early);
             history.invoke(set.client, Request::Expire(deadline.clone()), set.invoked + lives);
-            if let Some((end, late)) = life.end().zip(late).filter(|_| *is_exact) {
+            if *is_exact && let Some(end) = life.end() {
                 let latest = end + late;
                 let passed =
                     history.invoke(set.client, Request::IsPending(deadline.clone()), latest);

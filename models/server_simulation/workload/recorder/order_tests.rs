@@ -216,7 +216,6 @@ fn only_a_foreign_write_between_two_reads_counts() {
 /// Returns a recorder whose client 0 has a session, and sends only races.
 fn recorder_with_session(random: &mut fastrand::Rng) -> Recorder {
     let mut recorder = Recorder::default();
-    recorder.pipelines.is_enabled = true;
     let mut calls = std::iter::repeat_with(|| recorder.next_calls(0, random, 0)).flatten();
     let (session, _) = calls.find(|(_, words)| words[0] == "SESSION").expect("endless calls");
     assert_eq!(recorder.complete(session, Value::Integer(17), 0), Ok(true));

@@ -82,7 +82,7 @@ impl<'a> Draft<'a> {
 
         let keys = self.shuffled_keys();
         let form = match self.random.u8(..8) {
-            0 if self.options.has_scripts => Form::Script,
+            0 => Form::Script,
             1..6 if self.options.has_transactions => Form::Transaction,
             _ => Form::Plain,
         };
@@ -119,7 +119,7 @@ impl<'a> Draft<'a> {
     /// Adds the command in front of the reads, if there is one.
     fn add_opening(&mut self) {
         match self.random.u8(..8) {
-            0..4 if self.options.has_scripts => self.add_script(),
+            0..4 => self.add_script(),
             4 if self.options.has_transactions => {
                 self.fit_padding_into_transaction();
                 let steps = self.mixed_steps();
