@@ -593,6 +593,8 @@ mod tests {
         let mut simulation =
             Simulation::new(Plan { sync, request_timeout, clients: 6, ..calm_plan() });
         simulation.world.start_all().expect("all servers start");
+        // A script would need a read and a write within one timeout.
+        simulation.workload.recorder.has_only_basic_requests = true;
         simulation.run_until(60 * SECOND).expect("no violation");
 
         // Each INDOUBT is a case of this rule.
