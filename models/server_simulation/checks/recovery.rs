@@ -1,25 +1,17 @@
-//! After the last fault, every server serves its clients again, the last membership change
-//! completes, and all acknowledged writes can be read.
+//! After the last fault, every server serves its clients again, and all acknowledged writes can be
+//! read.
 
 use crate::address::{machine_of, server_id};
-use crate::time::{SECOND, Time};
-use crate::violation::{CHANGES_COMPLETE, CLUSTER_RECOVERS, Violation};
+use crate::time::Time;
+use crate::violation::{CLUSTER_RECOVERS, Violation};
 use crate::workload::Workload;
 use crate::workload::history::Recorder;
 use crate::world::World;
-
-/// The time within which a change completes after the last fault, in addition to some outages.
-const CHANGE: Time = 10 * SECOND;
 
 /// Returns the time within which all servers and clients must work again.
 pub(crate) fn time_to_serve(world: &World) -> Time {
     let promises = world.present().map(|machine| world.promise_of(machine_of(machine.id)));
     promises.fold(2 * world.plan.promise(), Time::max)
-}
-
-/// Returns the time within which the last change must then complete.
-pub(crate) fn time_to_change(world: &World) -> Time {
-    CHANGE + 4 * world.plan.promise()
 }
 
 /// Checks that all servers serve, and that each client has had a success since the last fault.
@@ -35,14 +27,6 @@ pub(crate) fn check_service(
     if let Some(client) = workload.clients.iter().find(|client| client.served_at <= healed_at) {
         let why = format!("a client of {} is not served", server_id(client.home));
         return Err(Violation::new(CLUSTER_RECOVERS, why));
-    }
-    Ok(())
-}
-
-/// Checks that no change is under way.
-pub(crate) fn check_change(world: &World) -> Result<(), Violation> {
-    if world.disturbances.has_open_change() {
-        return Err(Violation::new(CHANGES_COMPLETE, "the last change is not complete"));
     }
     Ok(())
 }

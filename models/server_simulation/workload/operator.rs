@@ -71,6 +71,11 @@ impl SimulatedOperator {
         self.task.is_none()
     }
 
+    /// Returns the machine of the server that joins in the current change, if there is one.
+    pub(crate) fn newcomer(&self) -> Option<usize> {
+        self.task.as_ref()?.new
+    }
+
     fn take_answer(&self) -> Option<ChangeResult> {
         self.answer.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
