@@ -75,7 +75,7 @@ pub(crate) const TIME_IS_NOT_AHEAD: &str = "TimeIsNotAhead";
 pub(crate) const COPIES_ARE_REFUSED: &str = "CopiesAreRefused";
 /// The store keeps the quota of its leader, which refuses only growth, and without an effect.
 pub(crate) const QUOTA_HOLDS: &str = "QuotaHolds";
-/// No entry or snapshot needs a later version than the cluster has.
+/// No command precedes the rise of the cluster version.
 pub(crate) const NEW_FORMATS_WAIT: &str = "NewFormatsWait";
 /// The commands of a pipeline take effect in their order, and at most once.
 pub(crate) const PIPELINES_KEEP_THEIR_ORDER: &str = "PipelinesKeepTheirOrder";
@@ -115,7 +115,7 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (TIME_IS_NOT_AHEAD, "a minority of wrong clocks does not advance the time of the store"),
     (COPIES_ARE_REFUSED, "a second process does not displace a server that answers"),
     (QUOTA_HOLDS, "a quota bounds the store, and refuses only growth, without an effect"),
-    (NEW_FORMATS_WAIT, "no entry or snapshot needs a later version than the cluster has"),
+    (NEW_FORMATS_WAIT, "no command precedes the rise of the cluster version"),
     (PIPELINES_KEEP_THEIR_ORDER, "the commands of a pipeline take effect in order, and once"),
     (BYSTANDERS_ARE_SERVED, "small requests succeed while slow and large ones fill the memory"),
     (ENTRIES_CROSS_ONCE, "each entry crosses the connection to a follower about once"),
