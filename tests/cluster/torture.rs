@@ -27,7 +27,6 @@ use crate::recordings::audit;
 use crate::workload::races::USUAL_RARITY;
 use faults::FaultSchedule;
 use quorate_kv::resp::Value;
-use quorate_runtime::OLDEST_VERSION;
 use quorate_support::{Cluster, wait_until};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -115,10 +114,6 @@ impl Torture {
             cluster.set_data_directory(ON_SMALL_DISK, data);
         }
         cluster.start_all();
-        if previous.is_some() {
-            // Release 0.1.8 refuses transactions until it has raised the version of a new cluster.
-            upgrades::wait_for_version(&cluster, OLDEST_VERSION);
-        }
         let options = LoadOptions {
             clients: 8,
             seed: seed << 8,
