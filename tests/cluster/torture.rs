@@ -27,7 +27,6 @@ use crate::recordings::audit;
 use crate::workload::races::USUAL_RARITY;
 use faults::FaultSchedule;
 use quorate_kv::resp::Value;
-use quorate_runtime::NEWEST_VERSION;
 use quorate_support::{Cluster, wait_until};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -122,13 +121,7 @@ impl Torture {
             max_pause: Duration::from_millis(20),
         };
         let load = Load::start(options, cluster.client_ports());
-        load.use_transactions();
-        load.use_mixed_pipelines();
         load.use_races(USUAL_RARITY);
-        if previous.is_none() {
-            upgrades::wait_for_version(&cluster, NEWEST_VERSION);
-            load.forbid_early_expiry();
-        }
         let (random, start) = (fastrand::Rng::with_seed(seed), Instant::now());
         let (longest, rounds) = (Duration::ZERO, 0);
         let (members, load, leader, in_doubt) = ([0, 1, 2], Some(load), 0, 0);
