@@ -25,6 +25,12 @@ fn files_of_properties_have_the_same_verdicts() {
     commands_must_hold("content/properties.txt");
 }
 
+/// Exit code 69 means that `prove` has read the file, and then found no solver.
+#[test]
+fn descriptions_of_protocols_are_read() {
+    commands_must_hold("content/descriptions.txt");
+}
+
 #[test]
 fn coverage_files_are_read_and_merged() {
     commands_must_hold("content/coverage.txt");

@@ -1,4 +1,4 @@
-//! The command line of a release: subcommands, options, names, exit codes and JSON reports.
+//! The command line of the previous release: subcommands, options, names, exit codes and reports.
 
 use crate::HARNESS;
 use crate::facts::{self, Facts};
@@ -11,10 +11,9 @@ use std::path::Path;
 
 #[test]
 fn subcommands_accept_their_options_and_operands() {
-    for release in Release::with("surface/command_line.txt") {
-        let directory = HARNESS.directory(&release.scratch("arguments"));
-        release.list("surface/command_line.txt").must_hold(|section| accepted(&directory, section));
-    }
+    let release = Release::previous();
+    let directory = HARNESS.directory(&release.scratch("arguments"));
+    release.list("surface/command_line.txt").must_hold(|section| accepted(&directory, section));
 }
 
 #[test]
@@ -30,24 +29,22 @@ fn json_reports_keep_their_fields() {
 /// The last word of each request names the exported file.
 #[test]
 fn exports_keep_their_fields() {
-    for release in Release::with("surface/exports.txt") {
-        let files = release.unpack(HARNESS.directory(&release.scratch("exports")));
-        release.list("surface/exports.txt").must_hold(|Section { request, .. }| {
-            let mut today = observe::command(&files, request);
-            let file = files.join(request.rsplit(' ').next().expect("a word"));
-            let text = fs::read_to_string(&file).expect(request);
-            fs::remove_file(file).expect("a writable directory");
-            today.extend(facts::of_output(&text));
-            today.extend(text.lines().map(|line| format!("line {}", line.trim_start())));
-            today
-        });
-    }
+    let release = Release::previous();
+    let files = release.unpack(HARNESS.directory(&release.scratch("exports")));
+    release.list("surface/exports.txt").must_hold(|Section { request, .. }| {
+        let mut today = observe::command(&files, request);
+        let file = files.join(request.rsplit(' ').next().expect("a word"));
+        let text = fs::read_to_string(&file).expect(request);
+        fs::remove_file(file).expect("a writable directory");
+        today.extend(facts::of_output(&text));
+        today.extend(text.lines().map(|line| format!("line {}", line.trim_start())));
+        today
+    });
 }
 
 /// Returns the arguments of a section that its subcommand accepts.
 ///
-/// The parser checks each argument before it sees `--help`, so nothing runs. Unlike a comparison of
-/// help texts, this accepts a name that has become a hidden alias.
+/// The parser checks each argument before it sees `--help`, so nothing runs.
 fn accepted(directory: &Path, Section { request, facts }: &Section) -> Facts {
     let accepts = |arguments: &[&str]| {
         Run::of(directory, &format!("{request} {} --help", arguments.join(" "))).code == 0

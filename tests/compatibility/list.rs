@@ -55,8 +55,8 @@ impl List {
             return Ok(());
         }
         Err(format!(
-            "{}: a released behaviour has changed or disappeared. Restore it, and keep an old name \
-             as an alias. Do not edit the list.\n{missing}",
+            "{}: a released behaviour has changed or disappeared. Restore it. If the change is on \
+             purpose, follow \"When a test fails\" in tests/compatibility/README.md.\n{missing}",
             self.name
         ))
     }

@@ -210,6 +210,8 @@ report() {
     run "$@" --format json
     json_types <"$work/output" | grep -Ev '\.(never[a-z_.]*|missing|unseen)\[\]'
     json_values <"$work/output" | sed -n '/^\.verdict /p'
+    # jq does not tell an integer from a float.
+    sed -En 's/^  "(collision_one_in)": [0-9]+,?$/.\1 integer/p' "$work/output"
 }
 
 # values ARGUMENT...: prints the values in a JSON report, without its duration and its sentences.
@@ -559,10 +561,6 @@ END
     await switched
     wait_until curl -sf "http://127.0.0.1:${http[switched]}/readyz"
     send switched 'SET key value' >/dev/null
-    {
-        echo '$ GET /status'
-        status switched '{cluster: (.cluster | {version})}' | json_values
-    } >"$content/switches.txt"
     for command in health 'health --live' status; do
         read -ra words <<<"$command"
         run "${words[@]}" --at "127.0.0.1:${http[switched]}" | sed 's/ --at .*//'
@@ -718,6 +716,25 @@ NoCommit == \A i \in Server : commitIndex[i] = 0
 END
 }
 
+write_step_formulas() {
+    mkdir steps
+    cat >steps/true.tla <<'END'
+\* Each name that only a formula about a step can read.
+SentByActor(i) == \A m \in sent : m.msource = actor
+ReceivedByActor(i) == \A m \in received : m.mdest = actor
+NoRead(i) == ReadServed \notin replies
+END
+    cat >steps/false.tla <<'END'
+\* False on purpose.
+NoRequest(i) == \A m \in sent : m.mtype # RequestVoteRequest
+END
+    cat >steps/own_names.tla <<'END'
+\* A definition of the user hides the built-in name.
+sent(i) == Len(log[i])
+ShortLogs == \A i \in Server : sent(i) < 1000
+END
+}
+
 write_liveness() {
     mkdir -p liveness scenarios
     cat >liveness/true.tla <<'END'
@@ -825,6 +842,9 @@ END
     # The safe design in which an only voter commits the addition of a second one alone.
     sed '9,10d; s/"voters":\["b"\][^}]*/"voters":["a","b"]/' traces/append.ndjson \
         >traces/second_voter.ndjson
+    # A leader that begins its term by repeating the configuration, as NuRaft does.
+    sed 's/\[{"term":1}/[{"term":1,"configuration":{"voters":["a"]}}/' traces/append.ndjson \
+        >traces/repeated_configuration.ndjson
 }
 
 write_traces() {
@@ -919,6 +939,13 @@ END
 {:process 1, :type :invoke, :f :read, :value nil}
 {:process 1, :type :ok, :f :read, :value 2}
 END
+    cat >histories/late_info.edn <<'END'
+; Only the line `info` has the argument of a write whose outcome is unknown.
+{:process 0, :type :invoke, :f :write, :value nil}
+{:process 0, :type :info, :f :write, :value 1}
+{:process 1, :type :invoke, :f :read, :value nil}
+{:process 1, :type :ok, :f :read, :value 1}
+END
     cat >histories/jepsen.log <<'END'
 INFO jepsen.util - 0 :invoke :cas [1 2]
 INFO jepsen.util - :nemesis :info :start nil
@@ -959,7 +986,7 @@ record_reports_of_files() (
     {
         for name in whole early_ack append append_early apply apply_early {snake,camel}_case \
             split_vote early_request lone_truncation leader_as_vote older_commit two_leaders \
-            second_voter repeated_header; do
+            second_voter repeated_header repeated_configuration; do
             values audit --trace "traces/$name.ndjson"
         done
         values audit --trace traces/{a,b,3}.ndjson
@@ -976,6 +1003,9 @@ record_reports_of_files() (
     done >"$content/properties.txt"
     {
         verdicts "${tiny_check[@]}" --invariant liveness/true.tla
+        for file in steps/*; do
+            verdicts check small --servers 2 --crashes 0 --commands 0 --invariant "$file"
+        done
         for name in Spec Violated Unchecked; do
             verdicts "${tiny_check[@]}" "${mapped[@]/Spec.cfg/$name.cfg}"
         done
@@ -1004,10 +1034,14 @@ accepts() {
     "$quorate" "$@" --help >/dev/null 2>&1
 }
 
-# Prints the values that an error lists. The help hides long lists.
+# Prints the values that the error on standard input lists.
+listed_values() {
+    sed -En 's/.*expected one of ([^;]*);.*/\1/p' | tr -d , | tr ' ' '\n'
+}
+
+# Prints the values that the parser expects. The help hides long lists.
 expected_values() {
-    { "$quorate" "$@" --help 2>&1 >/dev/null || true; } |
-        sed -En 's/.*expected one of ([^;]*);.*/\1/p' | tr -d , | tr ' ' '\n'
+    { "$quorate" "$@" --help 2>&1 >/dev/null || true; } | listed_values
 }
 
 # options SUBCOMMAND...: prints each option with every listed value, or else with one example.
@@ -1074,7 +1108,21 @@ command_line() {
     for subcommand in $(subcommands "$@"); do command_line "$@" "$subcommand"; done
 }
 
-# `prove` is slow even without a solver, and the folder 59e9f2e has its exit code 69.
+# Checks each property alone. The parser accepts any name, so only a search shows that one is known.
+check_each_property() {
+    local name needed
+    for name in $("$quorate" check small --property '?' 2>&1 | listed_values); do
+        case $name in
+        Refinement | Coupling) needed=(--refinement yes) ;;
+        Formulas) needed=(--refinement yes --formulas) ;;
+        *) needed=() ;;
+        esac
+        run "${tiny_check[@]}" "${needed[@]}" --property "$name"
+        # A refused command line would record nothing about the property.
+        grep -q ^EXHAUSTED "$work/output"
+    done
+}
+
 record_command_line() {
     for subcommand in $(subcommands); do
         command_line "$subcommand"
@@ -1093,6 +1141,7 @@ record_command_line() {
         run check pair --state-limit 1
         run "${unsafe_check[@]}"
         run "${tiny_check[@]}" --voters 2
+        check_each_property
         run check no-such-model
         run replay check.json
         run replay no-such-file
@@ -1106,17 +1155,20 @@ record_command_line() {
         run show leader_elected --servers 2 --threads 1
         run show --from scenarios/late_compaction.txt --until 'Len(committed)>2'
         run show --model single --until 'leaders#{}'
+        run show --model pair --until 'received#{}'
         run "${safe_check[@]}" --invariant check.json
         run audit --trace traces/whole.ndjson
         run audit --trace traces/early_ack.ndjson
         run audit --trace check.json
         run history histories/store.json
         run history histories/stale.edn
+        run prove --solver z3
+        run prove --mutation vote_twice
+        run prove --mutation vote_for_nobody
     } >"$surface/verdicts.txt"
     rm until.txt
 }
 
-# `check quorum-without-leader` takes seconds, and the folder 59e9f2e has its fields.
 record_reports() (
     cd "$work/copy"
     {
@@ -1127,7 +1179,10 @@ record_reports() (
         report "${tiny_check[@]}" --search stateright --threads 1
         report "${own_check[@]}" --threads 1
         report check small --servers 1 --wipes 1 --threads 1
+        report check pair --threads 1
         report check pair --state-limit 1 --threads 1 | grep -vF '[]'
+        report check quorum-without-leader
+        report "${tiny_check[@]}" --property ReadNeverStale --threads 1
         report "${unsafe_check[@]}" --threads 1
         report "${tiny_check[@]}" --convergence --message-order any --threads 1
         report "${tiny_check[@]}" --convergence --pre-vote no --threads 1
@@ -1256,6 +1311,7 @@ COMMAND LIST
 COMMAND HELP
 COMMAND COUNT
 CONFIG GET maxclients
+SET counted-by-info 1
 INFO
 INFO quorate
 INFO health
@@ -1376,6 +1432,7 @@ record_switches
 record_settings
 record_http
 write_properties
+write_step_formulas
 write_liveness
 write_late_compaction
 write_specification

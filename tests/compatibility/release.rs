@@ -10,9 +10,17 @@ pub(crate) struct Release {
 }
 
 impl Release {
-    /// Returns all releases that `record.sh` has recorded. Their folders have every list.
+    /// Returns all releases that `record.sh` has recorded, which are all but the first.
     pub(crate) fn all() -> Vec<Release> {
         Release::with("content/logs.txt")
+    }
+
+    /// Returns the release that `tests/previous_release` names. Only its folder has a `surface`.
+    pub(crate) fn previous() -> Release {
+        let commit = include_str!("../previous_release");
+        let is_previous = |release: &Release| commit.starts_with(&release.name());
+        let found = Release::all().into_iter().find(is_previous);
+        found.unwrap_or_else(|| panic!("the previous release is not recorded: {commit}"))
     }
 
     /// Returns the release whose folder has this name.
@@ -29,9 +37,14 @@ impl Release {
         releases
     }
 
+    /// Returns the name of the folder, which is the beginning of the release's commit.
+    pub(crate) fn name(&self) -> String {
+        name_of(&self.folder)
+    }
+
     /// Returns a name for the scratch directory of one test of this release.
     pub(crate) fn scratch(&self, test: &str) -> String {
-        format!("{}/{test}", name_of(&self.folder))
+        format!("{}/{test}", self.name())
     }
 
     /// Returns the text of a file in the folder.
@@ -42,7 +55,7 @@ impl Release {
 
     /// Returns a list in the folder.
     pub(crate) fn list(&self, file: &str) -> List {
-        List::parse(format!("{}/{file}", name_of(&self.folder)), &self.text(file))
+        List::parse(format!("{}/{file}", self.name()), &self.text(file))
     }
 
     /// Returns the names in a subfolder, of which there is at least one.

@@ -30,7 +30,7 @@ struct Versions {
 }
 
 /// The newest versions that each release writes, or reads in the case of traces.
-const VERSIONS: [(&str, Versions); 9] = [
+const VERSIONS: [(&str, Versions); 10] = [
     (
         "59e9f2e",
         Versions { cluster: 1, scenario: 1, trace: 0, coverage: 1, recording: 1, peers: 0 },
@@ -67,6 +67,10 @@ const VERSIONS: [(&str, Versions); 9] = [
         "0ae5a30f",
         Versions { cluster: 5, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
     ),
+    (
+        "88cbb909",
+        Versions { cluster: 5, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
+    ),
 ];
 
 /// The value that the carried `GET` of `record.sh` reads. No other command returns it.
@@ -77,10 +81,14 @@ const MAX_SESSIONS: u64 = 50;
 const MAX_REQUESTS: u64 = 1000;
 
 #[test]
-fn the_previous_release_is_recorded() {
-    let commit = include_str!("../previous_release");
-    assert!(VERSIONS.iter().any(|(name, _)| commit.starts_with(name)), "{commit}");
+fn each_folder_is_listed() {
     assert_eq!(Release::all().len(), VERSIONS.len(), "a folder is missing in VERSIONS");
+}
+
+#[test]
+fn only_the_previous_release_has_a_surface() {
+    let names: Vec<String> = Release::with("surface").iter().map(Release::name).collect();
+    assert_eq!(names, [Release::previous().name()]);
 }
 
 #[test]

@@ -7,9 +7,8 @@ use crate::release::Release;
 #[test]
 fn each_service_keeps_its_volume_by_default() {
     let compose = include_str!("../../compose.yaml");
-    for release in Release::with("surface/volumes.txt") {
-        release.list("surface/volumes.txt").must_hold(|section| volumes(compose, &section.request));
-    }
+    let release = Release::previous();
+    release.list("surface/volumes.txt").must_hold(|section| volumes(compose, &section.request));
 }
 
 #[test]
