@@ -74,28 +74,22 @@ pub(crate) fn upgrade() -> Tally {
 }
 
 /// Returns the commit of the previous release.
-pub(crate) fn commit() -> Result<String, String> {
+fn commit() -> Result<String, String> {
     let text = fs::read_to_string(workspace_root().join(FILE));
     text.map(|text| text.trim().to_owned()).map_err(|error| format!("{FILE}: {error}"))
 }
 
 /// Copies the source of the release to [`SOURCE`], and returns its commit. The error is the result
 /// of the step with this name.
-fn unpack(name: &str) -> Result<String, Tally> {
+pub(crate) fn unpack(name: &str) -> Result<String, Tally> {
     let commit = commit().map_err(|why| not_run(name, why, "name a commit in this file"))?;
-    unpack_commit(name, &commit)?;
-    Ok(commit)
-}
-
-/// Copies the source of any release to [`SOURCE`], as [`unpack`] does.
-pub(crate) fn unpack_commit(name: &str, commit: &str) -> Result<(), Tally> {
     GIT.ensure().map_err(|why| not_run(name, why, GIT.install))?;
-    if !has(commit) {
+    if !has(&commit) {
         let why = format!("this clone has no commit {commit}, which is a release");
         return Err(not_run(name, why, "git fetch --unshallow"));
     }
-    let copied = run_line(name, &["sh", "-c", COPY, SOURCE, commit], &[]);
-    if copied.failed > 0 { Err(copied) } else { Ok(()) }
+    let copied = run_line(name, &["sh", "-c", COPY, SOURCE, &commit], &[]);
+    if copied.failed > 0 { Err(copied) } else { Ok(commit) }
 }
 
 fn not_run(name: &str, why: String, how: &str) -> Tally {
