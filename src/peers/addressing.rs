@@ -1,7 +1,7 @@
 //! A handle with which another thread sees where a server is found, and changes where it dials.
 
 use crate::addresses::Overrides;
-use crate::sender::Peers;
+use crate::peer_set::Peers;
 use crate::tls_stream::MaybeTlsStream;
 use crate::turn::Messages;
 use quorate_runtime::mailbox::Mailbox;

@@ -10,7 +10,7 @@
 
 use crate::dialer::Dialer;
 use crate::peer::Peer;
-use crate::sender::Peers;
+use crate::peer_set::Peers;
 use crate::turn::NewPeer;
 use quorate_core::ServerId;
 use quorate_runtime::ClusterStatus;

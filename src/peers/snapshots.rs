@@ -14,7 +14,7 @@ use crate::certificates::Certificates;
 use crate::frame::{self, Decoder, FrameError, HEADER};
 use crate::handshake::Identity;
 use crate::introduction::{self, IntroductionError};
-use crate::sender::Peers;
+use crate::peer_set::Peers;
 use crate::tls_stream::MaybeTlsStream;
 use quorate_core::{Index, LogPosition, ServerId, Snapshot, Term};
 use quorate_runtime::{Part, SnapshotData, SnapshotSource};

@@ -4,7 +4,7 @@ use crate::handshake::Identity;
 use crate::host_addresses::AnsweredIp;
 use crate::local::Local;
 use crate::network::{Event, Handlers};
-use crate::sender::Peers;
+use crate::peer_set::Peers;
 use crate::socket::Sockets;
 use quorate_core::{LogPosition, ServerId};
 use quorate_runtime::mailbox::Content;

@@ -84,6 +84,22 @@ fn every_command_gives_the_whole_reason_of_a_refusal() {
 }
 
 #[test]
+fn commands_refuse_a_release_that_does_not_know_version_5() {
+    let cluster = ScriptedCluster::start(|id, command| {
+        let info = ScriptedCluster::info(id, 9).replace("cluster_version:5", "cluster_version:4");
+        command.starts_with("INFO").then_some(info)
+    });
+    let at = cluster.ports[0];
+    let remedy = "n1 runs a release before 0.1.4; upgrade to 0.1.8 first";
+    for command in ["status --check", "member remove 2", "transfer 2"] {
+        must_fail(&format!("{command} --at {at}"), 1, remedy);
+    }
+
+    let file = quoted(&HARNESS.directory("old_backup").join("file"));
+    must_fail(&format!("backup {file} --at {at}"), 69, "with the program of that release");
+}
+
+#[test]
 fn the_check_gives_the_reason_of_a_server_that_was_not_named() {
     for refused in ["MEMBER LIST", "INFO restart"] {
         let cluster = ScriptedCluster::start(move |id, command| {

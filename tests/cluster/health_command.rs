@@ -25,7 +25,7 @@ fn a_protected_server_is_probed_without_a_password() {
 }
 
 #[test]
-fn the_settings_file_bootstraps_and_holds_the_version() {
+fn the_settings_file_bootstraps_and_holds_no_version_below_5() {
     let mut cluster = HARNESS.concurrent().prepare("switches_in_file", 1, &[]);
     let file = cluster.directory.join("server.toml");
     fs::write(&file, "init-if-empty = true\nhold-version = true\n").expect("written");
@@ -34,7 +34,7 @@ fn the_settings_file_bootstraps_and_holds_the_version() {
     cluster.start_server(0, &[&config]);
     cluster.leader();
     set(&cluster, 0, "value");
-    assert!(list(&cluster, 0)[0].contains(" version=1 "));
+    assert!(list(&cluster, 0)[0].contains(" version=5 "));
 
     // The option has precedence over the file, and refuses a second bootstrap.
     cluster.stop(0);

@@ -60,7 +60,7 @@ fn report_exit(random: &mut Rng, cluster: &Cluster) {
 fn check(seed: u64, on_change: fn(&mut Rng, &Cluster)) -> bool {
     let mut random = Rng::with_seed(seed);
     let count = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5][random.usize(..10)];
-    // Before version 4, servers with a hung disk also fall silent.
+    // A closed system has version 0.
     let version = if random.u8(..4) == 0 { 0 } else { NEWEST_VERSION };
     let configure = |config: &mut Config| config.founders.version = version;
     let mut cluster = Cluster::start(count, random.u64(..), configure);
