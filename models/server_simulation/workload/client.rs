@@ -62,6 +62,8 @@ pub(crate) struct Client {
     pub(crate) served_at: Time,
     /// The writes in doubt that have not been checked yet.
     pub(crate) in_doubt: Vec<InDoubt>,
+    /// Whether the server has refused a command of the open transaction.
+    is_transaction_failed: bool,
 }
 
 /// A write that was answered with INDOUBT.
@@ -108,6 +110,7 @@ impl Client {
             replied_at: 0,
             served_at: 0,
             in_doubt: Vec::new(),
+            is_transaction_failed: false,
         }
     }
 
@@ -217,7 +220,8 @@ impl Client {
             let is_status = matches!(call, Call::Status(_));
             // The quota refuses a write by a committed entry, so that reply is such a sign.
             let is_over_quota = matches!(&value, Value::Error(why) if why.contains("'maxmemory'"));
-            if (recorder.complete(call, value, now)? || is_over_quota) && !is_local && !is_status {
+            let has_succeeded = self.record(call, value, now, recorder)?;
+            if (has_succeeded || is_over_quota) && !is_local && !is_status {
                 self.waits_since = None;
                 self.served_at = now;
             } else if self.waits_since.is_some() && (!is_status || self.pending.is_empty()) {
@@ -227,6 +231,24 @@ impl Client {
         }
         self.input.drain(..taken);
         Ok(())
+    }
+
+    /// Records a reply. Returns whether the request has succeeded.
+    fn record(
+        &mut self,
+        call: Call,
+        reply: Value,
+        now: Time,
+        recorder: &mut Recorder,
+    ) -> Result<bool, Violation> {
+        // The first call behind the queued commands is their EXEC.
+        if call == Call::Status("QUEUED") {
+            self.is_transaction_failed |= matches!(reply, Value::Error(_));
+        } else if std::mem::take(&mut self.is_transaction_failed) {
+            recorder.complete_discarded(call, &reply)?;
+            return Ok(false);
+        }
+        Ok(recorder.complete(call, reply, now)?)
     }
 
     /// Returns the time until which the client waits by its own choice. The timeout of a WAITWATCH
@@ -302,8 +324,54 @@ impl Client {
         }
         self.pending.drain(..).for_each(|(call, _)| recorder.give_up(call));
         recorder.disconnect(self.number);
+        self.is_transaction_failed = false;
         self.input.clear();
         self.output.clear();
         self.next_at = now + RETRY;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Call, Client, REPLIES_FIT_REQUESTS, Recorder, Value};
+    use crate::run::Simulation;
+    use crate::testing::calm_plan;
+
+    /// Answers the commands of one transaction of a client. Returns the check that fails, if any.
+    fn answer(client: &mut Client, queued: &Value, executed: &Value) -> Option<&'static str> {
+        let mut recorder = Recorder::default();
+        let calls = std::iter::repeat_with(|| recorder.next_calls(0, &mut client.random, 0))
+            .find(|calls| calls[0].1 == ["MULTI"] && calls.len() > 2)
+            .expect("the draws do not end");
+
+        for (call, words) in calls {
+            let reply = match call {
+                Call::Status("OK") => &Value::OK,
+                Call::Status("QUEUED") => queued,
+                _ => executed,
+            };
+            if let Err(violation) = client.record(call, reply.clone(), 1, &mut recorder) {
+                return Some(violation.check);
+            }
+            if words == ["EXEC"] {
+                break;
+            }
+        }
+        None
+    }
+
+    #[test]
+    fn a_transaction_is_discarded_exactly_if_one_of_its_commands_was_refused() {
+        let client = &mut Simulation::new(calm_plan()).workload.clients[0];
+        let accepted = Value::Simple("QUEUED".into());
+        let refused = Value::Error("TRYAGAIN other requests fill the memory".into());
+        let discarded = Value::Error("EXECABORT Transaction discarded".into());
+        let in_doubt = Value::Error("INDOUBT the leader has changed".into());
+
+        assert_eq!(answer(client, &refused, &discarded), None);
+        assert_eq!(answer(client, &accepted, &discarded), Some(REPLIES_FIT_REQUESTS));
+        assert_eq!(answer(client, &refused, &refused), None);
+        assert_eq!(answer(client, &refused, &in_doubt), Some(REPLIES_FIT_REQUESTS));
+        assert_eq!(answer(client, &accepted, &in_doubt), None);
     }
 }
