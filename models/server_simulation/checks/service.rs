@@ -298,24 +298,25 @@ fn are_linked(world: &World, one: usize, other: usize, time: Time) -> bool {
 /// Returns whether a leader may still hear from a quorum, so that nothing has to depose it.
 fn may_stay_leader(world: &World, leader: usize) -> bool {
     let may_answer = |peer: usize| {
-        world.machines[peer].may_work()
-            && world.disturbances.of(peer).recovered_at <= world.now
-            && !world.has_cut(leader, Some(peer))
+        let machine = &world.machines[peer];
+        let works = machine.may_work() && world.disturbances.of(peer).recovered_at <= world.now;
+        (works || machine.has_idle_hung_disk()) && !world.has_cut(leader, Some(peer))
     };
     may_answer(leader) && world.members.can_decide(|id| may_answer(machine_of(id)))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Excuse, has_quorum, short_timeout, syncs_at_quota};
+    use super::{Excuse, has_quorum, may_stay_leader, short_timeout, syncs_at_quota};
     use crate::checks::Checks;
     use crate::coverage::Rule;
     use crate::plan::{FaultKind, Plan, SLOWEST_SYNC};
     use crate::run::Simulation;
-    use crate::testing::{ask, begin, calm_plan, exchange, started};
+    use crate::testing::{ask, begin, calm_plan, exchange, started, submit};
     use crate::time::{MILLISECOND, SECOND, Span, Time};
     use crate::workload::caller::Caller;
     use crate::workload::history::Call;
+    use quorate_kv::Command;
 
     fn has_promise(simulation: &Simulation, home: Option<usize>) -> bool {
         simulation.checks.service.promise(&simulation.world, home).is_ok()
@@ -432,6 +433,34 @@ mod tests {
             assert_eq!(simulation.world.leader(), Some(leader), "{kind:?}");
             assert!(simulation.workload.clients[leader].served_at > 10 * SECOND);
         }
+    }
+
+    #[test]
+    fn a_hung_follower_keeps_its_leader_in_office_only_until_a_write_arrives() {
+        let (mut simulation, leader) = started(Plan { servers: 5, clients: 5, ..calm_plan() });
+        let [hung, cut_off, other] = [1, 2, 3].map(|distance| (leader + distance) % 5);
+        for (home, client) in simulation.workload.clients.iter_mut().enumerate() {
+            if home != cut_off {
+                client.next_at = Time::MAX;
+            }
+        }
+        for peer in [cut_off, other] {
+            begin(&mut simulation, FaultKind::CutLink { peer, is_two_way: false }, leader, 60);
+        }
+        // All keys with a deadline expire, so the leader writes nothing by itself.
+        simulation.run_for(10 * SECOND).expect("no violation");
+        begin(&mut simulation, FaultKind::HungDisk, hung, 60);
+
+        simulation.run_for(8 * SECOND).expect("no violation");
+        assert_eq!(simulation.world.leader(), Some(leader));
+        assert!(may_stay_leader(&simulation.world, leader));
+
+        submit(&mut simulation, [Command::Expire { now: 0 }].into_iter());
+        simulation.run_for(100 * MILLISECOND).expect("no violation");
+        assert!(!may_stay_leader(&simulation.world, leader));
+        let written_at = simulation.world.now;
+        simulation.run_for(8 * SECOND).expect("no violation");
+        assert!(simulation.workload.clients[cut_off].served_at > written_at);
     }
 
     #[test]
