@@ -180,6 +180,18 @@ fn a_refused_exec_ends_its_transaction() {
 }
 
 #[test]
+fn a_refused_wait_keeps_the_watches() {
+    let mut cluster = Cluster::start();
+    let mut caller = cluster.connect();
+    cluster.check(&mut caller, &["WATCH a", "SET a 1"], &[Value::OK, Value::OK]);
+
+    let uploader = cluster.fill_share();
+    cluster.check(&mut caller, &["WAITWATCH 1"], &[NO_MEMORY]);
+    cluster.free_share(uploader);
+    cluster.check(&mut caller, &["WAITWATCH 1"], &[Value::Integer(1)]);
+}
+
+#[test]
 fn a_transaction_that_outgrows_the_input_limit_fails() {
     let mut cluster = Cluster::start();
     cluster.server().set_max_input(MAX_INPUT);

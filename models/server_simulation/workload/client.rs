@@ -241,6 +241,15 @@ impl Client {
         now: Time,
         recorder: &mut Recorder,
     ) -> Result<bool, Violation> {
+        // A WAITWATCH that is refused before it begins keeps the watches. No server refuses these
+        // two commands, which end them.
+        if call.timeout().is_some() && matches!(reply, Value::Error(_)) {
+            for word in ["MULTI", "DISCARD"] {
+                self.request(Call::Status("OK"), &[word.to_owned()], now);
+            }
+            self.flush();
+        }
+
         // The first call behind the queued commands is their EXEC.
         if call == Call::Status("QUEUED") {
             self.is_transaction_failed |= matches!(reply, Value::Error(_));
