@@ -47,7 +47,9 @@ pub fn audit(directories: &[PathBuf], progress: &mut dyn FnMut(u64)) -> Result<R
 /// Does the same as [`audit`], and checks properties of your own after each step, on whole logs.
 ///
 /// Recordings hold no commands, so the audit numbers them. If it begins in the middle of a run, the
-/// history is [assumed](quorate_cluster::History::assumed_of). A property that reads the messages
+/// history is [assumed](quorate_cluster::History::assumed_of). If that would need guessed entries,
+/// formulas about logs or the history get no verdict, and the report is not
+/// [complete](Report::is_complete). A property that reads the messages
 /// in flight ends it with a finding of [`EVALUATION`](quorate_specification::custom::EVALUATION).
 /// A Rust type, or a formula that reads a log or the committed entries, needs memory for each entry
 /// since the first one, also for those before the recordings.
@@ -79,6 +81,18 @@ pub(crate) fn audit_observed(
     Ok(Report { servers: lanes.into_iter().map(Lane::into_coverage).collect(), finding })
 }
 
+/// Returns the properties that need no guessed entries in a run, and notes the others as missing.
+fn without_guesses(custom: &Properties, run: &Run, lanes: &mut [Lane]) -> Properties {
+    let mut kept = custom.clone();
+    for (name, why) in kept.note_beginning(run.servers()) {
+        let missing = format!("the earlier inputs for {name}: {why}; raise --record-bytes");
+        if !lanes[0].coverage.missing.contains(&missing) {
+            lanes[0].coverage.missing.push(missing);
+        }
+    }
+    kept
+}
+
 /// Replays each input of each lane: together with the other servers where that is possible, and
 /// otherwise alone.
 fn replay(
@@ -103,7 +117,7 @@ fn replay(
     }
 
     while let Cut::Found(mut run) = cut {
-        run.monitor(&setup, custom);
+        run.monitor(&setup, &without_guesses(custom, &run, lanes));
         observe(&mut run);
         let pauses = merge(lanes, &mut run, applied, progress, observe)?;
         let finding = explain(lanes, &run, &pauses)?;

@@ -16,8 +16,8 @@
 
 use crate::{Entry, Log, Server, ServerStep, State};
 use quorate_core::{
-    AbstractAction, Event, Index, Membership, Message, Outcome, Payload, Role, ServerId, ServerSet,
-    Snapshot, Term,
+    AbstractAction, Event, Index, LogPosition, Membership, Message, Outcome, Payload, Role,
+    ServerId, ServerSet, Snapshot, Term,
 };
 use std::collections::BTreeMap;
 
@@ -194,6 +194,21 @@ impl History {
         committed_in: impl Fn(&State) -> Option<Term>,
     ) -> History {
         History::assumed(servers, &committed_in)
+    }
+
+    /// Returns whether [`History::assumed_of`] must guess an entry of some snapshot.
+    ///
+    /// By Log Matching, a log that has the last entry of a snapshot shows all its other entries, or
+    /// leaves them to an earlier snapshot, for which the same test is made.
+    #[doc(hidden)]
+    pub fn must_guess_entries(servers: &[&Server]) -> bool {
+        let is_shown = |last: LogPosition| {
+            let mut logs = servers.iter().map(|server| &server.state.log);
+            logs.any(|log| log.get(last.index).is_some_and(|entry| entry.term == last.term))
+        };
+        let logs = servers.iter().flat_map(|server| [&server.state.log, &server.disk.log]);
+        let mut snapshots = logs.map(|log| log.snapshot().last);
+        snapshots.any(|last| last.index > Index::ZERO && !is_shown(last))
     }
 
     /// Returns the votes and the leaders of [`History::assumed_of`], without committed entries.

@@ -20,6 +20,7 @@ use shell::{help, install, terminal, usage, values};
 use std::ffi::OsString;
 use std::process::ExitCode;
 use verify::explore::FetchStatus;
+use verify::named_once;
 
 /// Leader-follower replication (Raft): proved safe, model-checked within bounds, and ready to run
 #[derive(Parser)]
@@ -59,10 +60,10 @@ pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
     let line = verify::aliases::resolve(CommandLine(words));
     let program = std::iter::once(OsString::from("quorate"));
     let ended = match command().try_get_matches_from(program.chain(line.0.iter().cloned())) {
-        Ok(matches) => {
+        Ok(matches) => named_once::check(&matches, &line).and_then(|()| {
             let cli = Cli::from_arg_matches(&matches).expect("the matches belong to this command");
             dispatch(cli.command, &line)
-        }
+        }),
         Err(error) => match error.kind() {
             ErrorKind::DisplayHelp
             | ErrorKind::DisplayVersion
@@ -94,5 +95,6 @@ fn dispatch(subcommand: Command, line: &CommandLine) -> Result<Exit, Failure> {
 
 /// Returns the clap definition of the command line.
 fn command() -> clap::Command {
-    help::with_groups(values::with_expanded_paths(Cli::command()))
+    let command = named_once::keeping_all_values(Cli::command());
+    help::with_groups(values::with_expanded_paths(command))
 }

@@ -45,13 +45,20 @@ fn memory_does_not_depend_on_the_entries_before_the_recordings() {
     assert_eq!(run.stdout.lines().next(), Some(verdict), "{}", run.stderr);
     assert_eq!(audit("--mermaid run.mmd").code, Some(0));
 
-    // Formulas see the true indices, and the leaders.
+    // Formulas see the true indices.
     for (last_index, code) in [(SNAPSHOT + 2, 0), (SNAPSHOT + 1, 1)] {
-        let formula =
-            format!(r"P == leaders # {{}} /\ \A i \in Server : commitIndex[i] <= {last_index}");
+        let formula = format!(r"P == \A i \in Server : commitIndex[i] <= {last_index}");
         session.write("own.tla", formula);
         let run = audit("--invariant own.tla");
         assert_eq!(run.code, Some(code), "{}{}", run.stdout, run.stderr);
+    }
+
+    // The entries of the snapshot and their elections are unknown.
+    for formula in ["leaders # {}", "committed = <<>>", r"\A i \in Server : log[i][1].term = 1"] {
+        session.write("own.tla", format!("P == {formula}"));
+        let run = audit("--invariant own.tla");
+        assert_eq!(run.code, Some(2), "{}{}", run.stdout, run.stderr);
+        assert!(run.stdout.contains("the earlier inputs for P"), "{}", run.stdout);
     }
 }
 

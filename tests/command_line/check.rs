@@ -27,7 +27,7 @@ fn named_models_are_exhausted() {
 fn other_bounds_require_no_goals() {
     let mut session = Session::new("check_own");
     assert_eq!(session.run("check small --threads 1 --commands 0 --recovery no").code, Some(0));
-    assert_eq!(session.run("check --threads 1 --elections 0 --reads 1").code, Some(0));
+    assert_eq!(session.run("check --threads 1 --elections 0 --reads 1").code, Some(2));
     session.end();
 }
 

@@ -24,12 +24,15 @@ fn an_overridden_setting_is_named_and_a_typed_one_gets_a_warning() {
     assert!(verdict.contains("Pre-Vote") && verdict.contains("CheckQuorum"), "{verdict}");
     assert!(!implicit.stderr.contains("warning"), "{}", implicit.stderr);
 
-    let typed = session.run(&format!("{line} --pre-vote no --leader-timeouts yes --format json"));
+    let typed = session.run(&format!("{line} --network facts --leader-timeouts yes --format json"));
     assert_eq!(typed.code, Some(0));
     assert_eq!(typed.stderr.matches("warning").count(), 1, "{}", typed.stderr);
-    assert!(typed.stderr.contains("warning: --pre-vote applies only"), "{}", typed.stderr);
+    assert!(typed.stderr.contains("warning: --network applies only"), "{}", typed.stderr);
     let report: Value = serde_json::from_str(&typed.stdout).expect("one JSON object");
-    assert_eq!(report["liveness"]["overridden"], json!({ "pre-vote": "yes" }));
+    assert_eq!(
+        report["liveness"]["overridden"],
+        json!({ "pre-vote": "yes", "network": "in-flight" })
+    );
 
     let safety = session.run("check small --servers 1 --pre-vote no");
     assert!(!safety.stderr.contains("warning"), "{}", safety.stderr);

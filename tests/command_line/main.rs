@@ -42,6 +42,7 @@ mod suggestions;
 mod terminal;
 mod texts;
 mod traces;
+mod untested;
 mod verdicts;
 mod warnings;
 mod without_proc;

@@ -1,7 +1,6 @@
-//! A pass that could not have failed says so, and keeps its first word and its exit code.
+//! A pass that cannot use up a bound says so, and keeps its first word and its exit code.
 
 use crate::session::Session;
-use quorate_specification::{property_names, subject_of};
 use serde_json::Value;
 
 /// Two servers that elect a leader, and commit its no-op.
@@ -17,50 +16,11 @@ fn warnings(session: &mut Session, arguments: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_verdict_line_has_the_warning_and_the_next_check_has_none() {
-    let mut session = Session::new("warnings_text");
-    let run = session.run(&format!("check {TINY} --property ReadNeverStale"));
-    let verdict = run.stdout.lines().next().expect("a verdict");
-    assert!(verdict.starts_with("EXHAUSTED: ReadNeverStale holds"), "{verdict}");
-    assert!(verdict.ends_with(", but no read was answered"), "{verdict}");
-    assert_eq!(run.code, Some(0));
-
-    let (_, next) = run.stdout.trim_end().rsplit_once("quorate check ").expect("a next command");
-    assert_eq!(warnings(&mut session, next), [""; 0], "{next}");
-}
-
-#[test]
-fn each_property_warns_exactly_if_it_misses_its_subject() {
-    let mut session = Session::new("warnings_subjects");
-    let nothing = "pair --elections 0";
-    let everything = "pair --max-log 2 --crashes 0 --reads 1 --snapshots at-once --sync at-once";
-    for property in property_names().filter(|name| *name != "Convergence") {
-        let expected = Vec::from_iter(subject_of(property).map(|subject| subject.absence));
-        assert_eq!(warnings(&mut session, &format!("{nothing} --property {property}")), expected);
-
-        let found = warnings(&mut session, &format!("{everything} --property {property}"));
-        assert_eq!(found, [""; 0], "{property}");
-    }
-}
-
-#[test]
-fn each_search_sees_the_same_subjects() {
-    let mut session = Session::new("warnings_searches");
-    for search in ["--plain", "--search bfs", "--search disk", "--search covering"] {
-        let check = format!("{TINY} {search} --property SnapshotCommitted");
-        assert_eq!(warnings(&mut session, &check), ["no snapshot was taken"]);
-        assert_eq!(warnings(&mut session, &format!("{check} --snapshots at-once")), [""; 0]);
-    }
-}
-
-#[test]
-fn without_a_property_only_a_missing_leader_or_an_unusable_bound_warns() {
+fn only_an_unusable_bound_warns() {
     let mut session = Session::new("warnings_bounds");
     for (options, expected) in [
         ("", None),
         ("--property end-to-end", None),
-        ("--elections 0 --reads 1", Some("no leader was elected")),
-        ("--elections 0 --property end-to-end", Some("no leader was elected")),
         ("--commands 1", None),
         ("--commands 3", Some("the logs have room for only 1 command")),
         ("--commands 2 --elections 2 --max-term 2", None),
@@ -111,14 +71,4 @@ fn no_run_reaches_a_bound_that_is_called_unusable() {
         }
     }
     assert!(judged >= 6, "{judged}");
-}
-
-#[test]
-fn the_verdicts_of_continue_name_missing_subjects() {
-    let mut session = Session::new("warnings_continue");
-    let line = format!("check {TINY} --elections 2 --wipes 1 --continue --threads 1 --format json");
-    let report: Value = serde_json::from_str(&session.run(&line).stdout).expect("a report");
-    let verdicts = report["verdicts"].as_array().expect("a list");
-    let of_reads = verdicts.iter().find(|verdict| verdict["property"] == "ReadNeverStale");
-    assert_eq!(of_reads.expect("a verdict")["hints"][0], "but no read was answered");
 }

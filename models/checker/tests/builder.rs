@@ -97,6 +97,22 @@ fn an_unchecked_property_is_no_pass_and_hides_no_violation() {
 }
 
 #[test]
+fn a_property_that_was_never_tested_is_no_pass() {
+    let idle = r"Idle == \A i \in Server : currentTerm[i] > 5 => votedFor[i] = i";
+    let idle = Properties::parse(idle).expect("a formula");
+    for (check, name) in [
+        (ModelCheck::new(TINY).properties(&idle), "Idle"),
+        (ModelCheck::new(TINY).property(Some("ReadNeverStale")), "ReadNeverStale"),
+        (ModelCheck::new(Bounds { elections: 0, ..TINY }), "built-in properties"),
+    ] {
+        let Err(quorate_models::CheckError::Unchecked(unchecked)) = check.run(&mut |_| {}) else {
+            panic!("{name} passes")
+        };
+        assert_eq!(Vec::from_iter(unchecked.properties.iter().map(|(name, _)| name)), [name]);
+    }
+}
+
+#[test]
 fn a_check_that_does_not_know_a_message_is_no_pass() {
     use quorate_cluster::{Command, Envelope};
     use quorate_models::CheckError;
@@ -125,5 +141,5 @@ fn a_check_that_does_not_know_a_message_is_no_pass() {
     };
     let error = run(None).expect_err("no pass");
     assert!(matches!(error, CheckError::Unchecked(_)) && error.to_string().contains("Ping"));
-    assert!(run(Some("VoteOnce")).is_ok());
+    assert!(run(Some("LeaderAppendOnly")).is_ok());
 }

@@ -169,9 +169,12 @@ impl Scenario {
         &self.properties
     }
 
-    /// Replaces the properties that a run checks besides the built-in ones.
+    /// Replaces the properties that a run checks besides the built-in ones. If the entries of a
+    /// first snapshot are unknown, formulas about logs or the history become
+    /// [unchecked](Properties::unchecked).
     #[must_use]
-    pub fn with_properties(self, properties: Properties) -> Scenario {
+    pub fn with_properties(self, mut properties: Properties) -> Scenario {
+        properties.note_beginning(&self.start);
         Scenario { properties, ..self }
     }
 
@@ -233,6 +236,7 @@ impl Scenario {
         if scenario.marks.is_empty() {
             scenario.properties = scenario.properties.for_finite_runs();
         }
+        scenario.properties.note_beginning(&scenario.start);
         match lines.next() {
             Some((line, more)) => {
                 Err(fail(line, format!("{more}; expected nothing after `{END}`")))

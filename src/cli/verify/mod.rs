@@ -21,6 +21,7 @@ mod invariant_files;
 mod invariants;
 mod list;
 mod memory;
+pub(crate) mod named_once;
 mod properties;
 mod prove;
 mod replay;

@@ -74,6 +74,26 @@ pub(super) fn must_be_possible(
     Err(Failure::usage(format_args!("{problem}; try {instead}")))
 }
 
+/// Refuses a check of liveness that would switch on a feature which the user has switched off. Raft
+/// does not converge without these features.
+pub(super) fn must_keep_typed_features(
+    bounds: &Bounds,
+    is_typed: impl Fn(&str) -> bool,
+    line: &CommandLine,
+) -> Result<(), Failure> {
+    let is_switched_off = |setting: &&CalmSetting| setting.value == "yes" && is_typed(setting.flag);
+    let refused = Vec::from_iter(overridden(bounds).into_iter().filter(is_switched_off));
+    let Some(CalmSetting { flag, words, .. }) = refused.first() else { return Ok(()) };
+
+    let mut instead = line.clone();
+    for setting in &refused {
+        instead = instead.without(&format!("--{}", setting.flag));
+    }
+    Err(Failure::usage(format_args!(
+        "--{flag} no; expected {words}, which each check of liveness uses; try {instead}"
+    )))
+}
+
 /// Returns the calm settings that differ from the bounds.
 fn overridden(bounds: &Bounds) -> Vec<&'static CalmSetting> {
     let differs = |setting: &&CalmSetting| {

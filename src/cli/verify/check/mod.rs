@@ -75,6 +75,10 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
 
     let is_saved = arguments.is_on_disk() || arguments.checkpoint.is_some();
     liveness::must_be_possible(&check, is_saved, arguments.continues, line)?;
+    if check.calm().is_some() {
+        let is_typed = |flag: &str| arguments.changes.has(flag);
+        liveness::must_keep_typed_features(&arguments.bounds(model), is_typed, line)?;
+    }
     if arguments.update_counts && check.calm().is_some() {
         let next = format!("{QUORATE} check {} --update-counts", model.name);
         return Err(Failure::usage(format!("--update-counts; expected no liveness; try {next}")));
@@ -275,8 +279,13 @@ impl Run<'_> {
         folder: Option<PathBuf>,
         processes: usize,
     ) -> Result<Exit, Failure> {
-        let Run { arguments, line, model, custom, .. } = *self;
+        let Run { arguments, line, model, .. } = *self;
         let report = &mut outcome.report;
+        let custom = &mut self.custom.clone();
+        if matches!(report.verdict, Verdict::Exhausted) {
+            custom.note_search(arguments.property, &report.reached);
+        }
+
         // With overridden bounds, the model's required goals may be unreachable, so they are only
         // listed.
         let required = model.required.iter().copied();

@@ -19,6 +19,7 @@ use quorate_models::{
     ProcessLimit, StopReason, Verdict,
 };
 use quorate_specification::PROPERTIES;
+use quorate_specification::Subject;
 use quorate_specification::properties::END_TO_END;
 use std::path::Path;
 
@@ -165,6 +166,11 @@ impl Finished<'_> {
                     Some(_) => "all states within the bounds".to_owned(),
                     None => format!("all {states} states"),
                 };
+                if let Some(Subject { absence, .. }) = self.missing_subject() {
+                    let text =
+                        format!("INCOMPLETE: no violation in {states}{protocol}, but {absence}");
+                    return (text, Colour::Yellow);
+                }
                 let (text, colour) =
                     invariants::holds(self.custom, &format!("EXHAUSTED: {holds} in {states}"));
                 let text =

@@ -10,7 +10,7 @@ use crate::cli::verify::end_to_end::Resources;
 use crate::cli::verify::invariants;
 use quorate_models::{CheckError, CheckOutcome, Verdict, property_names};
 use quorate_specification::convergence::CONVERGENCE;
-use quorate_specification::custom::{EVALUATION, Properties};
+use quorate_specification::custom::{BUILT_IN, EVALUATION, Properties};
 
 type Searched = Result<CheckOutcome, CheckError>;
 
@@ -47,7 +47,7 @@ impl Run<'_> {
                 open.give_up(name, "violated");
                 first.get_or_insert(last);
             } else {
-                let names = open.names().chain(["built-in properties"]);
+                let names = open.names().chain([BUILT_IN]);
                 verdicts.extend(names.map(|name| PropertyVerdict::of(name, &last, custom)));
                 break;
             }

@@ -3,8 +3,7 @@
 use crate::cli::shell::text::{count, labelled};
 use crate::cli::verify::invariants;
 use quorate_models::{CheckError, CheckOutcome, Verdict};
-use quorate_specification::custom::{EVALUATION, Properties};
-use quorate_specification::subject_of;
+use quorate_specification::custom::{BUILT_IN, EVALUATION, Properties};
 use serde_json::{Value, json};
 
 /// The verdict on one property.
@@ -24,6 +23,15 @@ pub(super) const fn word(verdict: &Verdict) -> &'static str {
         Verdict::CountChanged(_) => "count changed",
         Verdict::Incomplete(_) => "incomplete",
     }
+}
+
+/// Returns why a finished search that has `reached` these goals has not tested a property.
+fn why_untested(property: &str, custom: &Properties, reached: &[&str]) -> Option<String> {
+    let mut searched = custom.clone();
+    let selected = if property == BUILT_IN { None } else { Some(property) };
+    searched.note_search(selected, reached);
+    let (_, why) = searched.unchecked().iter().find(|(name, _)| name == property)?;
+    Some(why.clone())
 }
 
 impl PropertyVerdict {
@@ -58,10 +66,9 @@ impl PropertyVerdict {
 
         if let Ok(CheckOutcome { report, .. }) = result
             && matches!(report.verdict, Verdict::Exhausted)
-            && let Some(subject) = subject_of(property)
-            && !subject.is_met(&report.reached)
+            && let Some(why) = why_untested(property, custom, &report.reached)
         {
-            hints.push(format!("but {}", subject.absence));
+            return PropertyVerdict { property, verdict: "incomplete", why: Some(why), hints };
         }
         PropertyVerdict { property, verdict, why, hints }
     }

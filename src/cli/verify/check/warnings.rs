@@ -1,4 +1,5 @@
-//! Warns of a pass that could not have failed, or that covers less than the user's bounds suggest.
+//! Warns of a search that covers less than the user's bounds suggest, and names a check that tests
+//! a property which this one has not.
 //!
 //! A warning changes neither the first word of the verdict nor the exit code. A named model gets
 //! none: its goals are required, and `not_seen` lists what it leaves out.
@@ -8,8 +9,7 @@ use crate::cli::shell::text::count;
 use crate::cli::verify::check::finished::Finished;
 use quorate_cluster::ActionKind;
 use quorate_models::{BOUNDS, Bounds, NAMED, Report, Verdict};
-use quorate_specification::properties::END_TO_END;
-use quorate_specification::{Subject, subject_of};
+use quorate_specification::Subject;
 
 impl Finished<'_> {
     /// Returns the warnings of a complete search, each as a clause that can follow "but".
@@ -19,50 +19,34 @@ impl Finished<'_> {
             return Vec::new();
         }
 
-        let mut warnings = Vec::new();
-        if let Some(subject) = self.missing_subject() {
-            warnings.push(subject.absence.to_owned());
-        }
         // Without a leader, most bounds go unused for that one reason.
         if !Subject::LEADER.is_met(&report.reached) {
-            return warnings;
+            return vec![Subject::LEADER.absence.to_owned()];
         }
 
         // Options that only repeat the bounds of the model leave it a named one.
+        if self.arguments.changes.apply(self.model.bounds) == self.model.bounds {
+            return Vec::new();
+        }
         let bounds = self.bounds();
-        if self.arguments.changes.apply(self.model.bounds) != self.model.bounds {
-            let given = BOUNDS.iter().filter(|bound| self.arguments.changes.has(bound.flag));
-            warnings.extend(given.filter_map(|bound| why_unusable(bound.flag, &bounds, report)));
-        }
-        warnings
+        let given = BOUNDS.iter().filter(|bound| self.arguments.changes.has(bound.flag));
+        given.filter_map(|bound| why_unusable(bound.flag, &bounds, report)).collect()
     }
 
-    /// Returns the subject of the check, if the search has never met it.
-    fn missing_subject(&self) -> Option<Subject> {
-        let subject = match self.arguments.property {
-            None | Some(END_TO_END) => Subject::LEADER,
-            // The runs of a temporal formula continue beyond the bounds.
-            Some(name) if self.custom.temporal().any(|formula| formula.name() == name) => {
-                return None;
-            }
-            Some(name) if self.custom.contains(name) => Subject::LEADER,
-            Some(name) => subject_of(name)?,
-        };
-        (!subject.is_met(&self.outcome.report.reached)).then_some(subject)
+    /// Returns the subject of the selected built-in properties, if the search has never met it.
+    pub(super) fn missing_subject(&self) -> Option<Subject> {
+        self.custom.missing_subject(self.arguments.property, &self.outcome.report.reached)
     }
 
-    /// Returns a check in which the selected built-in property meets the subject that this one lacks.
+    /// Returns a check in which the selected built-in properties meet the subject that this one lacks.
     pub(super) fn with_subject(&self) -> Option<String> {
-        let property = self.arguments.property?;
-        let subject = subject_of(property)?;
-        if self.missing_subject() != Some(subject) {
-            return None;
-        }
+        let subject = self.missing_subject()?;
         if subject == Subject::LEADER {
             // The property may need the other options, such as `--refinement yes`.
             return (self.bounds().elections == 0)
                 .then(|| self.line.with("--elections", "1").to_string());
         }
+        let property = self.arguments.property?;
         Some(format!("{QUORATE} check {} --property {property}", smallest_model_with(subject)?))
     }
 }
@@ -130,7 +114,7 @@ fn greatest_term(bounds: &Bounds) -> u64 {
 #[test]
 fn a_named_model_meets_the_subject_of_each_property() {
     for property in quorate_models::property_names() {
-        if let Some(subject) = subject_of(property) {
+        if let Some(subject) = quorate_specification::subject_of(property) {
             assert!(smallest_model_with(subject).is_some(), "{property}");
         }
     }

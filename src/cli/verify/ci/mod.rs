@@ -54,7 +54,8 @@ pub(crate) struct CiArguments {
     /// With --property end-to-end: run this many rounds, and exit with 0 if they find nothing
     #[arg(long, value_name = "N", value_parser = values::number::<u32>(1..=MAX_ROUNDS, 7))]
     rounds: Option<u32>,
-    /// Exit with 0 if some checks have passed, and all others only ran out of budget
+    /// Exit with 0 if some checks have passed, all others only ran out of budget, and each of
+    /// your formulas was tested
     #[arg(long, conflicts_with = "rounds")]
     allow_timeout: bool,
     #[command(flatten)]
@@ -113,7 +114,7 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
     let mut request = Request { threads: arguments.threads, custom, option: files.option() };
     let budget = Budget::begin(arguments.budget, interrupt::stopper()?);
     let Results { outcomes, exit, remark } = if is_end_to_end {
-        judge_edit(&request, &budget, arguments.rounds, line)?
+        judge_edit(&mut request, &budget, arguments.rounds, line)?
     } else {
         Results::of(run_all_checks(&mut request, &budget)?)
     };
@@ -156,7 +157,7 @@ fn lack_only_time(outcomes: &[Outcome]) -> bool {
 fn run_all_checks(request: &mut Request, budget: &Budget) -> Result<Vec<Outcome>, Failure> {
     let jobs = Job::all();
     let table = Table::begin(jobs.iter().map(|job| job.name.len()).max().unwrap_or(0))?;
-    let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
+    let mut outcomes = Vec::from_iter(Outcome::unchecked(request.custom.unchecked()));
     outcomes.iter().try_for_each(|outcome| table.add(outcome))?;
 
     let mut passed = Vec::new();
@@ -176,7 +177,7 @@ fn run_all_checks(request: &mut Request, budget: &Budget) -> Result<Vec<Outcome>
         outcomes.push(outcome);
     }
     if !outcomes.iter().any(Outcome::is_violated)
-        && let Some(outcome) = give_up_formulas_that_never_ran(&mut request.custom, &passed)
+        && let Some(outcome) = untested_formulas(&mut request.custom, &passed)
     {
         table.add(&outcome)?;
         outcomes.push(outcome);
@@ -193,28 +194,26 @@ fn run_all_checks(request: &mut Request, budget: &Budget) -> Result<Vec<Outcome>
     Ok(outcomes)
 }
 
-/// Lists each formula as unchecked that none of the `passed` jobs evaluates. Returns their outcome.
-fn give_up_formulas_that_never_ran(custom: &mut Properties, passed: &[Job]) -> Option<Outcome> {
-    const WHY: &str = "no check that evaluates it has passed";
+/// Lists each formula as unchecked that none of the `passed` jobs evaluates, or that no job has
+/// tested. Returns their outcome.
+fn untested_formulas(custom: &mut Properties, passed: &[Job]) -> Option<Outcome> {
+    const NEVER_RAN: &str = "no check that evaluates it has passed";
 
-    let mut names = Vec::new();
+    let mut never_ran = Vec::new();
     if !passed.iter().any(Job::checks_formulas) {
-        names.extend(custom.formulas().map(|formula| formula.name()));
+        never_ran.extend(custom.formulas().map(|formula| formula.name()));
     }
     if !passed.iter().any(Job::checks_temporal_formulas) {
-        names.extend(custom.temporal().map(|formula| formula.name()));
-    }
-    if names.is_empty() {
-        return None;
+        never_ran.extend(custom.temporal().map(|formula| formula.name()));
     }
 
-    for name in &names {
-        custom.give_up(name, WHY);
+    let mut untested = Vec::new();
+    for name in never_ran {
+        custom.give_up(name, NEVER_RAN);
+        untested.push((name.to_owned(), NEVER_RAN.to_owned()));
     }
-    let details: String = names.iter().map(|name| format!("{name}: {WHY}\n")).collect();
-    // The outcomes of those checks decide whether `--allow-timeout` excuses this.
-    let outcome = Outcome { lacks_time: true, ..Outcome::incomplete(0, details) };
-    Some(Outcome { name: Outcome::UNCHECKED.into(), ..outcome })
+    untested.extend(custom.note_untested_formulas());
+    Outcome::unchecked(&untested)
 }
 
 /// If one of Raft's own rules is violated, spends a tenth of the budget on whether that harms clients.
@@ -239,7 +238,7 @@ fn add_end_to_end_verdict(
 
 /// Runs the checks that no client is harmed, and prints their results.
 fn judge_edit(
-    request: &Request,
+    request: &mut Request,
     budget: &Budget,
     rounds: Option<u32>,
     line: &CommandLine,
@@ -250,7 +249,7 @@ fn judge_edit(
     }
     let mut sweep = Sweep::new(rounds);
     let table = Table::begin(sweep.name_width())?;
-    let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
+    let mut outcomes = Vec::from_iter(Outcome::unchecked(request.custom.unchecked()));
     outcomes.iter().try_for_each(|outcome| table.add(outcome))?;
 
     let mut early_remark = None;
@@ -273,6 +272,11 @@ fn judge_edit(
         print_details(&outcomes)?;
         print(&remark.lines())?;
         return Ok(Results { remark: remark.lines(), ..Results::of(outcomes) });
+    }
+
+    if let Some(untested) = Outcome::unchecked(&request.custom.note_untested_formulas()) {
+        table.add(&untested)?;
+        outcomes.push(untested);
     }
 
     let conclusion = Conclusion::without_violation(end == End::Finished, &request.custom);
@@ -427,16 +431,27 @@ mod tests {
             let mut custom = super::Properties::parse(text).expect("formulas");
             let mut jobs = Job::all();
             jobs.retain(|job| passed.contains(&job.name));
-            let outcome = super::give_up_formulas_that_never_ran(&mut custom, &jobs);
+            let outcome = super::untested_formulas(&mut custom, &jobs);
 
-            // `--allow-timeout` keeps its exit code.
+            // `--allow-timeout` excuses no formula.
             let outcomes = Vec::from_iter([Outcome::passed("KEPT", 1)].into_iter().chain(outcome));
-            assert!(lack_only_time(&outcomes));
+            assert_eq!(lack_only_time(&outcomes), custom.must_all_be_checked().is_ok());
             Vec::from_iter(custom.unchecked().iter().map(|(name, _)| name.clone()))
         };
         assert_eq!(unchecked(&["inductive", "servers"]), ["Safe", "Live"]);
         assert_eq!(unchecked(&["small", "simulation"]), ["Live"]);
         assert_eq!(unchecked(&["live-small"]), [""; 0]);
+    }
+
+    #[test]
+    fn a_formula_without_a_true_premise_is_incomplete_whatever_has_passed() {
+        let text = "Idle == Len(committed) > 99 => Len(committed) > 0";
+        let mut custom = super::Properties::parse(text).expect("a formula");
+        let untested = super::untested_formulas(&mut custom, &Job::all()).expect("an outcome");
+
+        let outcomes = [Outcome::passed("EXHAUSTED", 1), untested];
+        assert_eq!(exit(&outcomes), Exit::Incomplete);
+        assert!(!lack_only_time(&outcomes));
     }
 
     #[test]

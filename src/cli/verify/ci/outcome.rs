@@ -3,7 +3,7 @@
 use crate::cli::shell::text::labelled;
 use crate::cli::verify::invariants;
 use quorate_models::StopReason;
-use quorate_specification::custom::{EVALUATION, Properties};
+use quorate_specification::custom::EVALUATION;
 use quorate_specification::{Scenario, Violation};
 use std::time::Duration;
 
@@ -59,10 +59,12 @@ impl Outcome {
     /// The name of the outcome that lists unchecked properties.
     pub(crate) const UNCHECKED: &str = "invariant";
 
-    /// Returns the outcome of the properties that no check evaluates, if there are any.
-    pub(crate) fn unchecked(custom: &Properties) -> Option<Outcome> {
-        let unchecked = custom.must_all_be_checked().err()?;
-        let lines = unchecked.properties.iter().map(|(name, why)| format!("{name}: {why}\n"));
+    /// Returns the outcome of these unchecked properties with their reasons, if there are any.
+    pub(crate) fn unchecked(properties: &[(String, String)]) -> Option<Outcome> {
+        if properties.is_empty() {
+            return None;
+        }
+        let lines = properties.iter().map(|(name, why)| format!("{name}: {why}\n"));
         let outcome = Outcome::incomplete(0, lines.collect::<String>());
         Some(Outcome { name: Outcome::UNCHECKED.into(), ..outcome })
     }
