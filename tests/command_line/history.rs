@@ -60,8 +60,7 @@ fn verdicts_are_explained_with_lines() {
         "0 invoke put \"{long}\"\n0 ok put nil\n0 invoke append \"a\"\n0 ok append nil\n\
          1 invoke append \"b\"\n1 ok append nil\n2 invoke get nil\n2 ok get \"{long}b\""
     );
-    let template =
-        "{:process PROCESS :type :TYPE :f :FUNCTION :key \"k\" :value VALUE :time -PROCESS}";
+    let template = "{:process PROCESS :type :TYPE :f :FUNCTION :key \"k\" :value VALUE}";
     session.write("lost.edn", written(&lost, template));
     assert_eq!(session.run("history lost.edn").code, Some(1));
     session.end();
@@ -256,6 +255,8 @@ fn wrong_histories_are_refused_with_the_line() {
         ("batch", edn("1 invoke put [[:w 1]]\n0 invoke get [[:r nil]]\n0 ok get [[:r 1]]"), 3),
         ("cut_value", "1 :invoke :put 12\n0 :invoke :get nil\n0 :ok :get 1".to_owned(), 3),
         ("cut_key", "0 :invoke :get [1 nil]\n0 :ok :get [1 nil]\n0 :invoke :get".to_owned(), 3),
+        ("other_argument", edn("0 invoke write 2\n0 ok write 3"), 2),
+        ("info_fills", edn(&sequential("write nil info 2; read nil ok 2")), 1),
         ("no_string", edn("0 invoke append \"a\"\n1 invoke write 1"), 2),
     ];
     for (name, text, line) in files {
@@ -272,7 +273,11 @@ fn wrong_histories_are_refused_with_the_line() {
     session.run("history packed").must_fail(65);
     session.run("history -").must_fail(66);
     session.run("history missing").must_fail(66);
-    session.must_refuse(&["history a --object registr", "history a --initial [1"]);
+    session.must_refuse(&[
+        "history a --object registr",
+        "history a --initial [1",
+        "history a --results --late-arguments",
+    ]);
     session.end();
 }
 
@@ -296,25 +301,144 @@ fn arguments_may_stand_only_on_the_ok_line() {
 
         let template = format!("{{:process PROCESS :type :TYPE :f :FUNCTION {fields}}}");
         let expected = report(&mut session, written(&whole, &template), "");
-        let found = report(&mut session, written(&blanked, &template), "");
+        let found = report(&mut session, written(&blanked, &template), "--late-arguments");
         assert_eq!(found["verdict"], expected["verdict"], "{fields}\n{whole}");
+        assert_eq!(session.run("history history").code, Some(65), "{fields}\n{blanked}");
         verdicts.insert(found["verdict"].to_string());
     }
     assert_eq!(verdicts.len(), 2, "{verdicts:?}");
 }
 
+/// The options that say what completions have, after none.
+const READINGS: [&str; 3] = ["", "--late-arguments", "--results"];
+
+/// Turns steps `F ARGUMENT TYPE VALUE; ...` into a history in which each has its own process.
+fn sequential(steps: &str) -> String {
+    let mut history = String::new();
+    for (process, step) in steps.split("; ").enumerate() {
+        let [function, argument, phase, value] = step.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("{step}")
+        };
+        history += &format!("{process} invoke {function} {argument}\n");
+        history += &format!("{process} {phase} {function} {value}\n");
+    }
+    history
+}
+
+/// Asserts the exit code for each of the `READINGS`, with each place of the key.
+fn assert_codes(session: &mut Session, steps: &str, expected: [i32; 3]) {
+    for fields in [":value VALUE", ":key 1 :value VALUE", ":value [1 VALUE]"] {
+        let template = format!("{{:process PROCESS :type :TYPE :f :FUNCTION {fields}}}");
+        session.write("history", written(&sequential(steps), &template));
+        let codes = READINGS.map(|option| session.run(&format!("history history {option}")).code);
+        assert_eq!(codes, expected.map(Some), "{fields}: {steps}");
+    }
+}
+
 #[test]
-fn a_status_or_a_result_is_no_argument() {
+fn an_ok_line_that_disagrees_needs_an_option() {
+    let mut session = Session::new("history_disagreements");
+    // Each update, and what it leaves according to its invocation and to its `ok` line.
+    for (update, invoked, completed) in [
+        ("write 2 ok 3", "2", "3"),
+        ("put \"b\" ok 17", "\"b\"", "17"),
+        ("set nil ok 3", "nil", "3"),
+        ("append \"b\" ok \"c\"", "\"ab\"", "\"ac\""),
+        ("cas [\"a\",2] ok [\"a\",3]", "2", "3"),
+        ("cas [\"a\",nil] ok [\"a\",\"a\"]", "nil", "\"a\""),
+    ] {
+        let steps = |read| format!("write \"a\" ok \"a\"; {update}; read nil ok {read}");
+        assert_codes(&mut session, &steps(invoked), [65, 1, 0]);
+        assert_codes(&mut session, &steps(completed), [65, 0, 1]);
+    }
+    // The `ok` line omits the key.
+    for update in ["cas [1,[nil,2]] ok [nil,3]", "put [1,nil] ok 3"] {
+        let history = edn(&sequential(&format!("{update}; get [1,nil] ok [1,3]")));
+        assert_eq!(report(&mut session, history, "--late-arguments")["verdict"], "holds");
+        session.run("history history").must_fail(65);
+    }
+    // A lock that is granted twice, or a swap.
+    assert_codes(&mut session, "cas [nil,1] ok [nil,1]; cas [nil,2] ok [1,2]", [65, 0, 1]);
+}
+
+#[test]
+fn nil_a_status_and_an_impossible_argument_do_not_disagree() {
     let mut session = Session::new("history_statuses");
-    let statuses = [("nil", "nil"), ("\"OK\"", "\"OK\""), ("3", ":ok")];
-    // A revision, the previous value, and whether the key is new.
-    let results = [("71", "72"), ("nil", "3"), ("true", "false")];
-    for (first, second) in statuses.into_iter().chain(results) {
-        let history = format!(
-            "0 invoke put 3\n0 ok put {first}\n0 invoke get nil\n0 ok get 3\n\
-             0 invoke put nil\n0 ok put {second}\n0 invoke get nil\n0 ok get nil"
-        );
-        assert_eq!(report(&mut session, edn(&history), "")["verdict"], "holds", "{history}");
+    for steps in [
+        "write 3 ok nil; read nil ok 3",
+        "write 3 ok \"OK\"; read nil ok 3",
+        "write 3 ok true; write nil ok :ok; read nil ok nil",
+        "write 3 ok 3; write nil ok nil; read nil ok nil",
+        "write 3 ok 3; delete nil ok 3; read nil ok nil",
+        "cas [nil,1] ok 17; cas [1,nil] ok [1,:ok]; read nil ok nil",
+        "append \"a\" ok 1; read nil ok \"a\"",
+    ] {
+        assert_codes(&mut session, steps, [0, 0, 0]);
+    }
+
+    let cut = "0 :invoke :put 12\n1 :invoke :get nil\n1 :ok :get 12\n0 :ok :put 1";
+    assert_eq!(report(&mut session, cut, "")["verdict"], "holds");
+}
+
+#[test]
+fn a_history_without_an_observation_is_vacuous() {
+    let mut session = Session::new("history_vacuous");
+    for (step, verdict) in [
+        ("read nil fail nil", "vacuous"),
+        ("read nil info nil", "vacuous"),
+        ("cas [1,2] fail [1,2]", "vacuous"),
+        ("cas [1,2] info [1,2]", "vacuous"),
+        ("delete nil ok nil", "vacuous"),
+        ("read nil ok 1", "holds"),
+        ("cas [1,2] ok [1,2]", "holds"),
+    ] {
+        let history = edn(&sequential(&format!("write 1 ok 1; {step}")));
+        assert_eq!(report(&mut session, history, "")["verdict"], verdict, "{step}");
+    }
+}
+
+#[test]
+fn times_that_go_back_must_give_the_same_verdict() {
+    let mut session = Session::new("history_times");
+    let read_first = "read nil ok nil; write 1 ok 1";
+    let write_first = "write 1 ok 1; read nil ok nil";
+    for (steps, times, code) in [
+        (read_first, "3 4 1 2", 65),
+        (read_first, "0.3 0.4 0.15 2e-1", 65),
+        (read_first, "\"30\" \"40\" \"8\" \"9\"", 65),
+        (read_first, "3 nil 1 2", 65),
+        (
+            read_first,
+            "1700000000000000003 1700000000000000004 1700000000000000001 1700000000000000002",
+            65,
+        ),
+        (read_first, "2 1 3 4", 65),
+        (read_first, "2 4 1 3", 0),
+        (write_first, "3 4 1 2", 65),
+        ("write 1 ok 1; read nil ok 2", "2 4 1 3", 1),
+    ] {
+        let history = edn(&sequential(steps));
+        let timed = |(line, time): (&str, &str)| line.replace('}', &format!(" :time {time}}}\n"));
+        session
+            .write("history", history.lines().zip(times.split(' ')).map(timed).collect::<String>());
+        let run = session.run("history history");
+        assert_eq!(run.code, Some(code), "{steps} at {times}");
+        assert_eq!(run.stderr.contains("the time goes back"), code == 65, "{}", run.stderr);
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_history_that_exceeds_the_memory_is_incomplete() {
+    let session = Session::new("history_memory");
+    let many_events = "0 :invoke :get\n0 :ok :get 1\n".repeat(400_000);
+    let long_list = edn(&format!("0 invoke put [{}]", "a ".repeat(4_000_000)));
+    let long_text = "x".repeat(50_000_000);
+    for text in [many_events, long_list, long_text] {
+        session.write("history", text);
+        let run = session.run_under("-d 100000", "history history");
+        run.must_fail(2);
+        assert!(run.stderr.contains("exceeds the memory"), "{}", run.stderr);
     }
 }
 
@@ -327,120 +451,37 @@ fn a_late_argument_needs_its_own_key_and_a_whole_line() {
         [(cut, "line 4: a value that may be cut"), (other_key, "line 2: the key 2")]
     {
         session.write("history", text);
-        let run = session.run("history history");
+        let run = session.run("history history --late-arguments");
         run.must_fail(65);
         assert!(run.stderr.contains(reason), "{}", run.stderr);
     }
 }
 
 #[test]
-fn an_ok_line_fills_the_nil_of_a_cas() {
-    let mut session = Session::new("history_late_cas");
-    let mut verdict = |invoked: &str, completed: &str, rest: &str| {
-        let history = format!(
-            "0 invoke write 1\n0 ok write 1\n0 invoke cas {invoked}\n0 ok cas {completed}\n{rest}"
-        );
-        report(&mut session, edn(&history), "")["verdict"].clone()
-    };
-    let reads = |value: &str| format!("0 invoke read nil\n0 ok read {value}");
-
-    for invoked in ["[1 nil]", "[nil nil]"] {
-        assert_eq!(verdict(invoked, "[1 2]", &reads("2")), "holds", "{invoked}");
-        assert_eq!(verdict(invoked, "[1 2]", &reads("nil")), "violated", "{invoked}");
-    }
-
-    // The nil is literal if the line repeats it, has a status, or has a result.
-    for completed in ["[1 nil]", "[1 :ok]", "true", "[7 2]"] {
-        assert_eq!(verdict("[1 nil]", completed, &reads("nil")), "holds", "{completed}");
-    }
-    let with_result = format!("{}\n0 invoke cas [nil 3]\n0 ok cas [9 9]", reads("nil"));
-    assert_eq!(verdict("[1 nil]", "[1 2]", &with_result), "holds");
-}
-
-#[test]
-fn an_ok_line_must_not_replace_only_the_old_nil_of_a_cas() {
-    let mut session = Session::new("history_late_old");
-    let mut run = |invoked: &str, completed: &str| {
-        let history = format!(
-            "0 invoke cas [nil 1]\n0 ok cas [nil 1]\n1 invoke cas {invoked}\n1 ok cas {completed}"
-        );
-        session.write("history", edn(&history));
-        session.run("history history")
-    };
-
-    for completed in ["[1 2]", r#"["" 2]"#, "[false 2]"] {
-        let refused = run("[nil 2]", completed);
-        refused.must_fail(65);
-        let expected = "line 4: another OLD than the nil on line 3";
-        assert!(refused.stderr.contains(expected), "{}", refused.stderr);
-    }
-    // The two remedies: a lock that is granted twice, and a swap.
-    assert_eq!(run("[nil 2]", "[nil 2]").code, Some(1));
-    assert_eq!(run("[1 2]", "[1 2]").code, Some(0));
-}
-
-#[test]
-fn an_info_line_has_a_late_argument_but_no_error_is_one() {
+fn only_late_arguments_fill_a_nil_from_an_info_line() {
     let mut session = Session::new("history_late_info");
-    let mut code = |first: &str, info: &str, read: &str| {
-        let history = format!(
-            "0 invoke write {first}\n0 ok write 1\n0 invoke write nil\n0 info write {info}\n\
-             1 invoke read nil\n1 ok read {read}"
-        );
-        session.write("history", edn(&history));
-        let run = session.run("history history");
-        assert_eq!(run.code == Some(65), run.stderr.contains("line 3: an update without its"));
-        run.code.expect("an exit code")
-    };
-
-    assert_eq!(["1", "2", "nil"].map(|read| code("nil", "2", read)), [0, 0, 1]);
-    for info in ["nil", ":timed-out", r#""timeout""#] {
-        assert_eq!(["1", "2", "nil"].map(|read| code("nil", info, read)), [0, 65, 65], "{info}");
-        // No client logs late, so this is a write of nil.
-        assert_eq!(["1", "2", "nil"].map(|read| code("1", info, read)), [0, 1, 0], "{info}");
-    }
-}
-
-#[test]
-fn only_the_doubtful_part_of_a_history_is_refused() {
-    let mut session = Session::new("history_late_doubts");
-    // Each step is a function, its argument, the type of its completion, and the value there.
-    let mut code = |steps: &str, options: &str| {
-        let mut history = String::new();
-        for (process, step) in steps.split("; ").enumerate() {
-            let [function, argument, phase, value] = step.split(' ').collect::<Vec<_>>()[..] else {
-                panic!("{step}")
-            };
-            history += &format!("{process} invoke {function} {argument}\n");
-            history += &format!("{process} {phase} {function} {value}\n");
-        }
-        session.write("history", edn(&history));
-        session.run(&format!("history history {options}")).code.expect("an exit code")
-    };
-
-    let lost = "read nil ok nil";
-    for (expected, steps) in [
-        // These clients write nil, and log errors.
-        (0, format!("write :a ok :a; write nil info :timed-out; {lost}")),
-        (0, format!("write 1 ok 1; write nil info false; {lost}")),
-        (0, format!("cas [nil,1] ok [nil,1]; cas [1,nil] info [1,:timed-out]; {lost}")),
-        (0, format!("write nil ok 1; cas [1,2] ok [1,2]; cas [2,nil] info [2,nil]; {lost}")),
-        // An error or a late argument.
-        (65, format!(r#"write "a" ok "a"; write nil info "timeout"; {lost}"#)),
-        (0, "write 1 ok 1; write nil info 2; read nil ok 2".into()),
-        // A failure shows that the client logs late.
-        (65, format!("write 1 ok 1; cas [1,nil] fail [1,3]; cas [1,nil] info [1,nil]; {lost}")),
-        // No later update explains an earlier read.
-        (1, "write nil ok 1; write nil ok 2; read nil ok 1; write nil info nil".into()),
+    for (update, read, expected) in [
+        ("write nil info 2", "1", [0, 0, 0]),
+        ("write nil info 2", "2", [65, 0, 1]),
+        ("write nil info 2", "nil", [65, 1, 0]),
+        ("cas [1,nil] info [1,2]", "2", [65, 0, 1]),
+        ("write 3 info 2", "2", [1, 1, 1]),
+        ("write nil info :timed-out", "nil", [0, 65, 0]),
+        ("write nil info nil", "nil", [0, 65, 0]),
+        ("write nil info nil", "2", [1, 65, 1]),
     ] {
-        assert_eq!(code(&steps, ""), expected, "{steps}");
+        assert_codes(
+            &mut session,
+            &format!("write 1 ok 1; {update}; read nil ok {read}"),
+            expected,
+        );
     }
-    assert_eq!(code(&format!("write nil info 2; {lost}"), "--initial 0"), 65);
+    // No later update explains an earlier read.
+    assert_codes(&mut session, "write 1 ok 1; read nil ok 2; write nil info 2", [1, 1, 1]);
 }
 
 /// Returns a random history, and the same one from clients that log their arguments late.
 fn whole_and_late_history(random: &mut fastrand::Rng) -> (String, String) {
-    // A first success shows that the clients log late.
     let mut whole = "0 invoke put \"a\"\n0 ok put \"a\"\n".to_owned();
     let mut late = "0 invoke put nil\n0 ok put \"a\"\n".to_owned();
 
@@ -482,7 +523,7 @@ fn late_arguments_keep_a_verdict_or_get_a_refusal() {
         let template = format!("{{:process PROCESS :type :TYPE :f :FUNCTION {fields}}}");
         let [expected, found] = [&whole, &late].map(|history| {
             session.write("history", written(history, &template));
-            session.run("history history").code.expect("an exit code")
+            session.run("history history --late-arguments").code.expect("an exit code")
         });
         assert!(found == expected || found == 65, "{found}, not {expected}: {fields}\n{late}");
         seen.insert((expected, found));
@@ -526,6 +567,7 @@ fn an_ok_line_must_not_name_another_key() {
         edn("0 invoke put [1 5]\n0 ok put [17 nil]"),
         edn("0 invoke cas [1 [nil 5]]\n0 ok cas [nil 5]\n0 invoke cas [1 [5 6]]\n0 ok cas [5 6]"),
     ] {
-        assert_eq!(run(history.clone()).code, Some(0), "{history}");
+        let accepted = run(history.clone());
+        assert!(accepted.stdout.contains(" ok, 0 failed"), "{history}{}", accepted.stderr);
     }
 }

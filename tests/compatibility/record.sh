@@ -993,7 +993,12 @@ record_reports_of_files() (
         values audit --trace small_cluster/n{1,2,3}.trace
     } >"$content/traces.txt"
     {
-        for file in histories/*; do values history "$file"; done
+        for file in histories/*; do
+            case $file in
+            histories/late*) values history "$file" --late-arguments ;;
+            *) values history "$file" ;;
+            esac
+        done
         values history histories/jepsen.log --object register --initial 1
     } >"$content/histories.txt"
     for file in properties/*; do

@@ -62,7 +62,8 @@ pub(super) fn must_keep_keys(events: &[Event<'_>], kind: Option<Kind>) -> Result
         match must_be_same_key(ok_key, &key, invocation.line) {
             Ok(()) => _ = functions_with_keys.insert(&completion.function),
             Err(reason) => {
-                let is_certain = place == Keys::InField || value == argument;
+                let fills_nil = argument == Some(&Edn::Nil) && invocation.function != "delete";
+                let is_certain = place == Keys::InField || value == argument || fills_nil;
                 mismatches.push((completion, reason, is_certain));
             }
         }

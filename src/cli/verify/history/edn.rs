@@ -2,7 +2,7 @@
 //!
 //! Equal values have the same form here, however they were spelled, and so they print alike.
 
-use super::number;
+use super::{memory, number};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -143,7 +143,7 @@ impl<'a> Reader<'a> {
                 self.take(1);
                 return Ok(items);
             }
-            items.push(self.value(depth + 1)?);
+            memory::push(&mut items, self.value(depth + 1)?)?;
         }
     }
 

@@ -1,6 +1,8 @@
 //! Reads the events of a history from EDN, from JSON, or from the lines of Jepsen's log.
 
 use super::edn::{Edn, Reader, UNFINISHED, decoded};
+use super::memory;
+use super::number::Time;
 use serde::de::IgnoredAny;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -17,7 +19,7 @@ pub(super) struct Event<'a> {
     pub(super) function: String,
     pub(super) key: Option<Edn<'a>>,
     pub(super) value: Option<Edn<'a>>,
-    pub(super) time: Option<i64>,
+    pub(super) time: Option<Time>,
     /// Whether the file ends where the value could continue.
     pub(super) may_be_cut: bool,
     /// How far the value can be trusted, if this is an invocation.
@@ -29,8 +31,8 @@ pub(super) struct Event<'a> {
 pub(super) enum Argument {
     Logged,
     /// It is the value of the `info` line, which could also be an error.
-    Guessed,
-    /// The client has never logged it.
+    Doubtful,
+    /// It is unknown, so the update is left out.
     Missing,
 }
 
@@ -58,7 +60,7 @@ pub(super) fn events(text: &str) -> Result<Vec<Event<'_>>, LineError> {
     let is_json = first.strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with('"'));
     let mut events = Vec::new();
     if let Err(error) = maps(text, if is_json { read_json } else { read_edn }, &mut events) {
-        if !events.is_empty() {
+        if !events.is_empty() || error.reason == memory::EXHAUSTED {
             return Err(error);
         }
         // A log may begin with anything but an event, even with a map.
@@ -119,12 +121,17 @@ fn maps<'a>(
                 let map;
                 (map, rest) = read(rest).map_err(moved)?;
                 if discards == 0 {
-                    events.push(event(line, &map).map_err(|reason| LineError { line, reason })?);
+                    push(events, event(line, &map).map_err(|reason| LineError { line, reason })?)?;
                 }
                 discards = discards.saturating_sub(1);
             }
         }
     }
+}
+
+fn push<'a>(events: &mut Vec<Event<'a>>, event: Event<'a>) -> Result<(), LineError> {
+    let line = event.line;
+    memory::push(events, event).map_err(|reason| LineError { line, reason: reason.into() })
 }
 
 fn read_edn(text: &str) -> Parsed<'_> {
@@ -189,7 +196,7 @@ fn event<'a>(line: usize, map: &Edn<'a>) -> Result<Event<'a>, String> {
         function: function.to_lowercase(),
         key: field("key").filter(|key| !matches!(key, Edn::Nil)).cloned(),
         value: field("value").cloned(),
-        time: if let Some(Edn::Atom(time)) = field("time") { time.parse().ok() } else { None },
+        time: field("time").and_then(name).and_then(|time| Time::of(&time)),
         may_be_cut: false,
         argument: Argument::Logged,
     })
@@ -232,7 +239,7 @@ fn log_lines(text: &str) -> Result<Vec<Event<'_>>, LineError> {
         let may_be_cut =
             line > whole_lines && has_value && !is_closed && after.is_none_or(str::is_empty);
         let process = process.to_owned();
-        events.push(Event {
+        let event = Event {
             line,
             process,
             phase,
@@ -242,7 +249,8 @@ fn log_lines(text: &str) -> Result<Vec<Event<'_>>, LineError> {
             time: None,
             may_be_cut,
             argument: Argument::Logged,
-        });
+        };
+        push(&mut events, event)?;
     }
     Ok(events)
 }

@@ -3,6 +3,21 @@
 /// The number of significant digits that identifies a double.
 const DOUBLE_DIGITS: usize = 17;
 
+/// The value of the field `time`, with 18 decimal places. A double would round nanoseconds.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Time(i128);
+
+impl Time {
+    /// Converts a decimal number without an exponent.
+    pub(super) fn of(number: &str) -> Option<Time> {
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
+        if whole.is_empty() {
+            return None;
+        }
+        format!("{whole}{fraction:0<18.18}").parse().ok().map(Time)
+    }
+}
+
 /// Returns the spelling of a valid number. Its type does not count, so 1.0 and 1N are 1.
 pub(super) fn canonical(word: &str) -> Option<String> {
     let sign = if word.starts_with('-') { "-" } else { "" };

@@ -30,8 +30,6 @@ pub(super) struct Operations {
     pub(super) succeeded: usize,
     /// The number of operations that completed with `fail`.
     pub(super) failed: usize,
-    /// The first line with an earlier `time` than the event before it.
-    pub(super) out_of_order: Option<usize>,
     /// For some keys, the first line of an update with an unknown outcome and no certain argument.
     pub(super) doubts: BTreeMap<Value, usize>,
 }
@@ -60,7 +58,6 @@ impl Operations {
         initial: Option<&Value>,
     ) -> Result<Operations, LineError> {
         let place = place_of_keys(events, kind);
-        let goes_back = |pair: &&[Event<'_>]| pair[1].time.is_some() && pair[1].time < pair[0].time;
         let mut operations = Operations {
             kind: if place == Keys::None { Kind::Register } else { Kind::KeyValue },
             keys: BTreeMap::new(),
@@ -68,7 +65,6 @@ impl Operations {
             invoked: 0,
             succeeded: 0,
             failed: 0,
-            out_of_order: events.windows(2).find(goes_back).map(|pair| pair[1].line),
             doubts: BTreeMap::new(),
         };
         let mut open = BTreeMap::new();
@@ -91,6 +87,12 @@ impl Operations {
         }
         operations.initial = initial.cloned().unwrap_or(operations.initial);
         Ok(operations)
+    }
+
+    /// Returns whether a read or a `cas` has succeeded. Otherwise even a store that keeps nothing holds.
+    pub(super) fn has_observation(&self) -> bool {
+        let mut operations = self.keys.values().flatten();
+        operations.any(|one| one.completed.is_some() && one.function.observed().is_some())
     }
 
     /// Replaces nil by the empty string, if the store answers with that for a key without a value.
@@ -125,7 +127,7 @@ impl Operations {
                 let function = match event.argument {
                     // A read without a result has no effect.
                     Argument::Missing => Function::Read(Value::Nil),
-                    Argument::Logged | Argument::Guessed => function(event, value)?,
+                    Argument::Logged | Argument::Doubtful => function(event, value)?,
                 };
                 let operation = Operation::new(process, function, time, *line);
                 open.insert(process, Open { invocation: event, key, operation });
@@ -197,7 +199,7 @@ pub(super) fn must_be_same_key(
     }
 }
 
-pub(super) fn pair<'a>(value: &'a Edn<'a>) -> Option<(&'a Edn<'a>, &'a Edn<'a>)> {
+pub(super) fn pair<'e, 'a>(value: &'e Edn<'a>) -> Option<(&'e Edn<'a>, &'e Edn<'a>)> {
     match value {
         Edn::List(parts) if parts.len() == 2 => Some((&parts[0], &parts[1])),
         _ => None,

@@ -26,11 +26,13 @@ pub(super) struct Report<'a> {
 
 impl Report<'_> {
     /// Returns the machine-readable verdict and the exit code.
-    pub(super) const fn verdict(&self) -> (&'static str, Exit) {
+    pub(super) fn verdict(&self) -> (&'static str, Exit) {
         match self.outcome {
             Outcome::Refuted(_) => ("violated", Exit::Violated),
             Outcome::Undecided(_) => ("incomplete", Exit::Incomplete),
-            Outcome::Linearizable if self.operations.succeeded == 0 => ("vacuous", Exit::Violated),
+            Outcome::Linearizable if !self.operations.has_observation() => {
+                ("vacuous", Exit::Violated)
+            }
             Outcome::Linearizable => ("holds", Exit::Holds),
         }
     }
@@ -39,8 +41,9 @@ impl Report<'_> {
         let Operations { kind, keys, invoked, succeeded, failed, .. } = self.operations;
         let verdict = |text: &str, colour| coloured(&wrapped(text, 2), colour);
         let mut out = match &self.outcome {
-            Outcome::Linearizable if *succeeded == 0 => {
-                verdict("VACUOUS: no operation has succeeded", Colour::Red)
+            Outcome::Linearizable if !self.operations.has_observation() => {
+                verdict("VACUOUS: no read and no cas has succeeded", Colour::Red)
+                    + &line("next", "let the test end with a read")
             }
             Outcome::Linearizable => verdict("HOLDS: the history is linearizable", Colour::Green),
             Outcome::Refuted(refuted) => {
@@ -152,10 +155,6 @@ impl Report<'_> {
             out += &list("but", &[row(unexplained, equal)]);
         }
         out += &list("concurrent", &others);
-        if let Some(number) = self.operations.out_of_order {
-            let hint = "only the order of the file counts, so sort it if that is not the real one";
-            out += &line("hint", &format!("the time decreases on line {number}; {hint}"));
-        }
         let has_written = order.iter().any(|one| !matches!(one.function, Function::Read(_)));
         if !has_written && after.is_none() && unexplained.function.observed().is_some() {
             out += &line("hint", "if the object began with a value, name it with --initial");
