@@ -42,7 +42,7 @@ const HISTORY: TextFile =
 const DECODED_COPIES: usize = 3;
 
 /// The memory for pairing an event and preparing its search, without its value.
-const BYTES_PER_EVENT: usize = 300;
+const BYTES_PER_EVENT: usize = 600;
 
 /// Check that a Jepsen history of a register or a key-value store is linearizable
 #[derive(clap::Args)]
