@@ -1,6 +1,7 @@
 //! The lines after the header: the events of servers, and the end mark.
 
 use crate::header::{Changes, Header};
+use crate::ignored::Origin;
 use crate::json::{Field, Fields};
 use crate::logs::Entry;
 use crate::refusal::Refusal;
@@ -219,7 +220,8 @@ fn apply(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {
             .refused("index", "1 for the first entry; if yours has 0, add 1 to each index"));
     }
     let missing = || Field::Absent.refused("entry", r#"an object like {"term":1,"value":"x"}"#);
-    Ok(Event::Apply(index, header.entry(fields.entry.as_ref().ok_or_else(missing)?, index)?))
+    let entry = fields.entry.as_ref().ok_or_else(missing)?;
+    Ok(Event::Apply(index, header.entry(Origin::Apply, entry, index)?))
 }
 
 fn membership(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {

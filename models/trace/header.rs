@@ -2,7 +2,7 @@
 //!
 //! In version 2, a further server gets its id when a line first names it.
 
-use crate::ignored::Ignored;
+use crate::ignored::{Ignored, Origin};
 use crate::json::{Field, Fields, Inner};
 use crate::logs::Entry;
 use crate::refusal::Refusal;
@@ -18,6 +18,10 @@ const MAX_SERVERS: usize = 1000;
 /// The names of the old voters in a joint configuration: ours, that of etcd and raft-rs, and its
 /// form in the JSON of protobuf.
 const OUTGOING: [&str; 3] = ["outgoing", "voters_outgoing", "votersOutgoing"];
+
+/// The fields of a configuration of etcd and raft-rs that describe the next one, in both spellings.
+/// They change no quorum.
+const PLANS: [&str; 4] = ["auto_leave", "autoLeave", "learners_next", "learnersNext"];
 
 /// The moment at which a membership change takes effect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -165,13 +169,21 @@ impl Header {
         fields: &Fields<'_>,
         after: Index,
     ) -> Result<Vec<Entry>, Refusal> {
+        let origin = if fields.event.is_empty() { Origin::Header } else { Origin::State };
         let entries = (1..).zip(fields.entries.iter().flatten().flatten());
-        entries.map(|(n, entry)| self.entry(entry, Index(after.0.saturating_add(n)))).collect()
+        entries
+            .map(|(n, entry)| self.entry(origin, entry, Index(after.0.saturating_add(n))))
+            .collect()
     }
 
-    pub(crate) fn entry(&mut self, fields: &Inner<'_>, index: Index) -> Result<Entry, Refusal> {
+    pub(crate) fn entry(
+        &mut self,
+        origin: Origin,
+        fields: &Inner<'_>,
+        index: Index,
+    ) -> Result<Entry, Refusal> {
         let mut entry = fields.entry()?;
-        self.ignored.note_entry(index, entry.term, fields, self.changes != Changes::Never);
+        self.ignored.note_entry(origin, index, entry.term, fields, self.changes != Changes::Never);
 
         let field = &fields.configuration;
         if self.has_configuration(field, Changes::OnAppend)? {
@@ -200,8 +212,13 @@ impl Header {
         if field.get("voters") == Field::Absent {
             return Err(field.refused("configuration", r#"an object like {"voters":["a","b"]}"#));
         }
-        let is_known = |key: &str| matches!(key, "voters" | "learners") || OUTGOING.contains(&key);
-        self.ignored.in_configurations.extend(field.keys().filter(|key| !is_known(key)).cloned());
+        for key in field.keys().map(String::as_str) {
+            let is_read = matches!(key, "voters" | "learners") || OUTGOING.contains(&key);
+            if !is_read && !PLANS.contains(&key) && !field.get(key).is_blank() {
+                self.ignored.in_configurations.insert(key.to_owned());
+            }
+        }
+
         let mut set = |what| {
             let (list, mut set) = (field.get(what), ServerSet::EMPTY);
             for name in list.names().ok_or_else(|| list.refused(what, "a list of names"))? {

@@ -2,11 +2,12 @@
 //!
 //! An entry is its term and its `value`. A tracer may have put the command into another field, or
 //! may have added a time that differs between servers. The check cannot tell which, so it compares
-//! the copies of each such field, and says what it has found.
+//! the copies of each such field, and gives no verdict if they differ. The same holds for snapshots.
 
 use crate::json::{Field, Inner};
 use quorate_core::{Index, Term};
 use serde::de::IgnoredAny;
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -16,7 +17,7 @@ const MAX_NAMES: usize = 16;
 /// What the lines so far have had besides the fields of the format.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Ignored {
-    /// The unknown fields inside a `configuration`.
+    /// The unknown fields inside a `configuration` that are not blank.
     pub(crate) in_configurations: BTreeSet<String>,
     /// Whether a state of version 1 has a `configuration`.
     pub(crate) has_configuration: bool,
@@ -24,8 +25,10 @@ pub(crate) struct Ignored {
     contents: BTreeMap<u64, u64>,
     /// The fields of entries without a value.
     instead_of_value: BTreeSet<String>,
-    /// The fields of entries with a value.
-    beside_value: BTreeSet<String>,
+    /// The hash of the names of the fields in the first copy of each entry.
+    names: BTreeMap<(Origin, Index, Term), u64>,
+    /// The first index at which one copy has a field that another lacks.
+    lacking: Option<Index>,
     /// The fields whose copies differ, each with the first such index.
     differing: BTreeMap<(Holder, String), Index>,
     /// The first entry whose own `index` is not its place in the log, and that place.
@@ -41,6 +44,14 @@ enum Holder {
     Snapshot,
 }
 
+/// The kind of line that has a copy of an entry. A tracer may write other fields in each kind.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Origin {
+    Header,
+    State,
+    Apply,
+}
+
 fn hash(value: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
@@ -52,10 +63,26 @@ fn is_json(text: &str) -> bool {
     matches!(text, "true" | "false") || may_be && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
+/// Returns the text by which copies are compared. The order of servers in a list means nothing.
+fn comparable(name: &str, content: &Field<'_>) -> String {
+    match content {
+        Field::Other(value) if name == "configuration" => {
+            let mut value = Value::clone(value);
+            let fields = value.as_object_mut().into_iter().flat_map(|object| object.values_mut());
+            for list in fields.filter_map(Value::as_array_mut) {
+                list.sort_by_cached_key(Value::to_string);
+            }
+            value.to_string()
+        }
+        _ => content.to_string(),
+    }
+}
+
 impl Ignored {
     /// Notes one copy of the entry at an index. `reads_configuration` is false in version 1.
     pub(crate) fn note_entry(
         &mut self,
+        origin: Origin,
         index: Index,
         term: Term,
         entry: &Inner<'_>,
@@ -66,23 +93,38 @@ impl Ignored {
             Field::Text(text) => self.has_quoted_json = self.has_quoted_json || is_json(text),
             Field::Number(_) | Field::Other(_) => self.has_plain_json = true,
         }
-        if let Ok(Some(stated)) = entry.index.optional_number("index")
-            && stated != index.0
-        {
-            self.misplaced.get_or_insert((stated, index));
+        if !entry.index.is_empty() {
+            let stated = entry.index.number("index").ok();
+            let number = stated.map(Field::Number);
+            self.compare(
+                Holder::Entry,
+                index,
+                term,
+                "index",
+                number.as_ref().unwrap_or(&entry.index),
+            );
+            if let Some(stated) = stated.filter(|stated| *stated != index.0) {
+                self.misplaced.get_or_insert((stated, index));
+            }
         }
 
         let is_unread = !reads_configuration && !entry.configuration.is_empty();
         let configuration = is_unread.then_some(("configuration", &entry.configuration));
+        let mut names = BTreeSet::new();
         for (name, content) in entry.others().chain(configuration) {
-            let names = match entry.value.is_empty() {
-                true => &mut self.instead_of_value,
-                false => &mut self.beside_value,
-            };
-            if names.len() < MAX_NAMES && !names.contains(name) {
-                names.insert(name.to_owned());
+            if entry.value.is_empty() && self.instead_of_value.len() < MAX_NAMES {
+                self.instead_of_value.insert(name.to_owned());
+            }
+            if !content.is_blank() {
+                names.insert(name);
             }
             self.compare(Holder::Entry, index, term, name, content);
+        }
+
+        // Many encoders omit an empty field, so a lost command can show as a missing field.
+        let names = hash(names);
+        if *self.names.entry((origin, index, term)).or_insert(names) != names {
+            self.lacking.get_or_insert(index);
         }
     }
 
@@ -103,45 +145,49 @@ impl Ignored {
         name: &str,
         content: &Field<'_>,
     ) {
-        let content = hash(content.to_string());
+        let content = hash(comparable(name, content));
         let first = *self.contents.entry(hash((holder, index.0, term.0, name))).or_insert(content);
         if first != content && self.differing.len() < MAX_NAMES {
             self.differing.entry((holder, name.to_owned())).or_insert(index);
         }
     }
 
-    /// Returns the reason why there is no verdict, if entries differ in a field that never stands
-    /// beside a value. That field most likely holds the command.
-    pub(crate) fn doubt(&self) -> Option<String> {
-        let ((_, name), index) = self.differing.iter().find(|((holder, name), _)| {
-            *holder == Holder::Entry && !self.beside_value.contains(name)
-        })?;
-        Some(format!(
-            "the copies of the entry at index {index} differ in the field {name:?}, and have no \
-             value; name the command \"value\", or leave that field out"
-        ))
+    /// Returns the reasons why the trace cannot hold: what was ignored may hide a violation.
+    pub(crate) fn doubts(&self) -> Vec<String> {
+        let mut doubts = Vec::new();
+        for ((holder, name), index) in &self.differing {
+            let (holder, remedy) = match holder {
+                Holder::Entry => ("entry", "if it is part of the command, put it into \"value\"; "),
+                Holder::Snapshot => ("snapshot", ""),
+            };
+            doubts.push(format!(
+                "the copies of the {holder} at index {index} differ in the field {name:?}; \
+                 {remedy}if it is local to a server, move it to the line, or leave it out"
+            ));
+        }
+        if let Some(index) = self.lacking {
+            doubts.push(format!(
+                "the copies of the entry at index {index} have different fields; put the whole \
+                 command into \"value\", and move local fields to the line, or leave them out"
+            ));
+        }
+        for name in self.in_configurations.iter().take(MAX_NAMES) {
+            doubts.push(format!(
+                "a configuration has the unknown field {name:?}; if it lists servers, name it \
+                 voters, outgoing or learners; otherwise, move it to the line, or leave it out"
+            ));
+        }
+        doubts
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
-        for name in &self.in_configurations {
-            warnings.push(format!(
-                "configuration: the field {name:?} is ignored; expected voters, outgoing or learners"
-            ));
-        }
         if self.has_configuration {
             warnings.push("configuration: it is ignored in version 1; use version 2".into());
         }
         for name in &self.instead_of_value {
             warnings.push(format!(
                 "entry: the field {name:?} is ignored, and there is no value; name the command \"value\""
-            ));
-        }
-        for ((holder, name), index) in &self.differing {
-            let holder = if *holder == Holder::Entry { "entry" } else { "snapshot" };
-            warnings.push(format!(
-                "{holder}: the field {name:?} is ignored, but its copies differ at index {index}; \
-                 unless they may, the servers differ"
             ));
         }
         if let Some((stated, place)) = self.misplaced {

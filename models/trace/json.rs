@@ -127,6 +127,20 @@ impl Field<'_> {
         matches!(self, Field::Absent | Field::Null)
     }
 
+    /// Returns whether the value says no more than an absent field: it is empty, null or false.
+    pub(crate) fn is_blank(&self) -> bool {
+        match self {
+            Field::Absent | Field::Null => true,
+            Field::Number(_) => false,
+            Field::Text(text) => text.is_empty(),
+            Field::Other(value) => match value.as_ref() {
+                Value::Array(items) => items.is_empty(),
+                Value::Object(fields) => fields.is_empty(),
+                other => *other == Value::Bool(false),
+            },
+        }
+    }
+
     /// Returns the meaning of one of some words, in any case.
     pub(crate) fn word<T: Copy>(&self, name: &str, words: &[(&str, T)]) -> Result<T, Refusal> {
         let is_it =

@@ -39,6 +39,7 @@ mod ignored;
 mod integers;
 mod json;
 mod logs;
+mod memory;
 mod merge;
 mod monitor;
 mod protocol;

@@ -18,10 +18,10 @@ pub struct Report {
     pub waiting: Vec<Finding>,
     /// The reasons why a trace without a violation proves less than it should.
     pub missing: Vec<String>,
-    /// The names of the fields inside a `configuration` that the check has ignored.
+    /// The unknown fields inside a `configuration` that are not empty, null or false. A trace with
+    /// such a field does not hold.
     pub unknown_fields: Vec<String>,
-    /// What the check has ignored or let pass, although it may hide a bug. These sentences include
-    /// `unknown_fields`.
+    /// What the check has ignored or let pass, although it may hide a bug.
     pub warnings: Vec<String>,
     /// Whether there are several files, so that the check chose the order of their lines.
     pub is_merged: bool,

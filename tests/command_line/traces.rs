@@ -1,4 +1,4 @@
-//! The fields of a configuration in a trace.
+//! The fields of a configuration in a trace, and the memory for its lines.
 
 use crate::session::{Run, Session};
 
@@ -33,8 +33,37 @@ fn the_outgoing_voters_have_three_names() {
 }
 
 #[test]
-fn each_unknown_field_gets_one_warning() {
-    let run = audit(&mut Session::new("traces_unknown"), r#""old":["b"],"auto_leave":true"#);
-    let fields = Vec::from_iter(run.stderr.lines().map(|line| line.split('"').nth(1)));
-    assert_eq!((run.code, fields), (Some(0), vec![Some("auto_leave"), Some("old")]));
+fn an_unknown_field_prevents_a_verdict_unless_it_is_blank() {
+    let mut session = Session::new("traces_unknown");
+    for content in [r#"["b"]"#, r#"{"b":1}"#, r#""b""#, "0", "true"] {
+        let run = audit(&mut session, &format!(r#""old":{content}"#));
+        assert_eq!(run.code, Some(2), "{content}: {}", run.stdout);
+        assert!(run.stdout.contains(r#"unknown field "old""#), "{}", run.stdout);
+    }
+    for fields in [
+        r#""a":[],"b":{},"c":"","d":null,"e":false"#,
+        r#""auto_leave":true,"learners_next":["b"]"#,
+        r#""autoLeave":true,"learnersNext":["b"]"#,
+    ] {
+        let run = audit(&mut session, fields);
+        assert_eq!((run.code, run.stderr.as_str()), (Some(0), ""), "{fields}");
+    }
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs ulimit -d")]
+fn a_line_that_exceeds_the_memory_prevents_a_verdict() {
+    let session = Session::new("traces_memory");
+    for entries in [
+        r#"{"term":1},"#.repeat(1_000_000),
+        format!(r#"{{"term":1,"value":[{}0]}},"#, "0,".repeat(4_000_000)),
+        format!(r#"{{"term":1,"value":[{}0]}},"#, r#"{"a":0},"#.repeat(300_000)),
+    ] {
+        let trace = TRACE.replace(",FIELDS", "");
+        session
+            .write("trace", trace.replace(r#""entries":["#, &format!(r#""entries":[{entries}"#)));
+        let run = session.run_under("-d 102400", "audit --trace trace");
+        assert_eq!(run.code, Some(2), "{}", run.stderr);
+        assert!(run.stdout.contains("trace:6: this line needs about"), "{}", run.stdout);
+    }
 }

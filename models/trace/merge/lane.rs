@@ -3,6 +3,7 @@
 use crate::event::Event;
 use crate::frames::label;
 use crate::integers::exact;
+use crate::memory;
 use crate::refusal::{Broken, Refusal};
 use crate::source::{Source, Unreadable};
 use crate::step::Steps;
@@ -59,7 +60,8 @@ impl<'a> Lane<'a> {
             self.end = Some(End::Early(why));
             return Ok(None);
         }
-        let parsed = parse(&exact(&self.source.text));
+        let text = &self.source.text;
+        let parsed = memory::must_suffice(text).and_then(|()| parse(&exact(text)));
         match parsed {
             Ok(line) => Ok(Some(line)),
             Err(refusal) => self.stop(refusal).map(|_| None),

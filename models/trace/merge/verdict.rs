@@ -98,7 +98,7 @@ impl Merge<'_, '_> {
             if missing.is_empty() && self.protocol.leaders == 0 {
                 missing.push("no server becomes leader, so the trace shows next to nothing".into());
             }
-            missing.extend(self.header.ignored.doubt());
+            missing.extend(self.header.ignored.doubts());
         }
         self.report.missing = missing;
         self.report.waiting = findings;
@@ -204,6 +204,10 @@ impl Merge<'_, '_> {
         let frames = self.recent.as_ref().map(|recent| recent.frames(&self.header, logs, found));
         let mut warnings = self.header.ignored.warnings();
         warnings.append(&mut self.report.warnings);
+        // A violation stands in spite of them, but they may explain it.
+        if found.is_some() {
+            warnings.extend(self.header.ignored.doubts());
+        }
 
         // Without a violation, a wrong claim may only be due to missing lines.
         if found.is_none() {

@@ -65,10 +65,6 @@ fn ignored_fields_of_entries_are_compared() {
 
     for (replacements, expected) in [
         (vec![same, ("value", "cmd")], r#""cmd" is ignored, and there is no value"#),
-        (
-            vec![(own, r#""value":"v","key":1"#), (copy, r#""value":"v","key":2"#)],
-            r#""key" is ignored, but its copies differ at index 2"#,
-        ),
         (vec![(copy, r#""value":"y","index":1"#)], "its index 1 is ignored, and its place is 2"),
         (vec![(own, r#""value":1"#), (copy, r#""value":"1""#)], "compared as text"),
         (vec![same, (own, r#""configuration":{"voters":["a"]}"#)], r#""configuration" is ignored"#),
@@ -96,11 +92,52 @@ fn steps_that_pass_but_may_hide_a_bug_get_a_warning() {
     let after_snapshot = expanded("COMMITTED; c follower 1 - 2 1@1 1y; c apply 2 1y");
     let report = check(&[file(HEADER, &after_snapshot, None)]).expect("a trace");
     assert!(report.holds() && report.warnings.is_empty(), "{report:?}");
+}
 
-    let snapshots = expanded("COMMITTED; b follower 1 a 2 2@1; c follower 1 - 2 2@1");
-    let text = file(HEADER, &snapshots, None);
-    let text =
-        text.replace(r#""snapshot":{"#, r#""snapshot":{"hash":1,"#).replacen("h\":1", "h\":2", 1);
-    let warnings = check(&[text]).expect("a trace").warnings;
-    assert!(warnings[0].starts_with(r#"snapshot: the field "hash""#), "{warnings:?}");
+#[test]
+fn no_trace_holds_whose_copies_of_an_entry_differ() {
+    let verdict_on = |own: &str, copy: &str| {
+        let own = format!(r#""value":"v"{own}"#);
+        let copy = format!(r#""value":"v"{copy}"#);
+        with(&[(r#""value":"y""#, &own), (r#""value":"q""#, &copy)]).0
+    };
+    for (own, copy) in [
+        (r#","key":"x""#, r#","key":"y""#),
+        (r#","delete":true"#, r#","delete":false"#),
+        (r#","delete":true"#, ""),
+        ("", r#","key":0"#),
+        (r#","index":2"#, r#","index":3"#),
+        (r#","configuration":{"voters":["a"]}"#, r#","configuration":{"voters":["b"]}"#),
+    ] {
+        let verdict = verdict_on(own, copy);
+        let expected = "incomplete: the copies of the entry at index 2";
+        assert!(verdict.starts_with(expected), "{own} and {copy}: {verdict}");
+    }
+    for (own, copy) in [
+        (r#","key":"x","op":1"#, r#","op":1,"key":"x""#),
+        (r#","delete":false"#, ""),
+        (r#","index":2"#, r#","index":"2""#),
+    ] {
+        assert_eq!(verdict_on(own, copy), "holds", "{own} and {copy}");
+    }
+}
+
+#[test]
+fn no_trace_holds_whose_copies_of_a_snapshot_differ() {
+    let script = expanded("COMMITTED; b follower 1 a 2 2@1; c follower 1 - 2 2@1");
+    let text = file(HEADER, &script, None).replace(r#""snapshot":{"#, r#""snapshot":{FIELD,"#);
+    let verdict_on =
+        |first, second| verdict(&[&text.replacen("FIELD", first, 1).replace("FIELD", second)]);
+
+    let members = r#""configuration":{"voters":["a","b"]}"#;
+    for (first, second) in [
+        (r#""hash":1"#, r#""hash":2"#),
+        (r#""value":1"#, r#""value":2"#),
+        (members, r#""configuration":{"voters":["a"]}"#),
+    ] {
+        let verdict = verdict_on(first, second);
+        assert!(verdict.starts_with("incomplete: the copies of the snapshot"), "{verdict}");
+        assert_eq!(verdict_on(first, first), "holds");
+    }
+    assert_eq!(verdict_on(members, r#""configuration":{"voters":["b","a"]}"#), "holds");
 }
