@@ -108,6 +108,13 @@ const VERSION_WITH_CALM: &str = "scenario version=3";
 /// The last line of every scenario.
 pub(crate) const END: &str = "end";
 
+/// The maximum number of actions of a run.
+const MAX_ACTIONS: usize = 1_000_000;
+
+fn too_many_actions() -> String {
+    format!("more than {MAX_ACTIONS} actions; expected a shorter run; put `end` before this line")
+}
+
 /// The order of the fields of a setting.
 const FIELDS: &str = "fields in this order: servers, voters, network, batch, window, \
     max_uncommitted, max_reads, spreading, careful_changes=yes, pre_vote=yes";
@@ -200,6 +207,7 @@ impl Scenario {
         let setup = parse_setup(&setup).map_err(|e| fail(line, e.to_string()))?;
         let (start, instructions) = (Vec::new(), Vec::new());
         let mut scenario = Scenario { setup, start, instructions, properties, marks: Vec::new() };
+        let mut actions = 0;
         loop {
             let (line, text) = next(&format!("`{END}`: the scenario has been cut short"))?;
             if text == END {
@@ -224,6 +232,10 @@ impl Scenario {
             } else {
                 let command = Command::parse(&text, &scenario.properties);
                 let command = command.map_err(|reason| fail(line, reason))?;
+                actions += command.fewest_actions();
+                if actions > MAX_ACTIONS {
+                    return Err(fail(line, too_many_actions()));
+                }
                 scenario.instructions.push(Instruction { line, command });
             }
         }
@@ -273,6 +285,17 @@ impl Scenario {
 const SHORTHANDS: [&str; 4] = ["elect", "settle", "expect", END];
 
 impl Command {
+    /// Returns the number of actions that it performs at least. Only a run shows the exact number.
+    const fn fewest_actions(&self) -> usize {
+        match self {
+            Command::Perform(_)
+            | Command::Message(..)
+            | Command::Messages(..)
+            | Command::Elect(..) => 1,
+            Command::Settle(_) | Command::Expect(_) | Command::Mark(..) => 0,
+        }
+    }
+
     /// Parses a line with a command.
     fn parse(text: &str, properties: &Properties) -> Result<Command, String> {
         let set = |text: &str| ServerSet::from_notation(text).map_err(|error| error.to_string());

@@ -8,7 +8,9 @@ use super::calm::Liveness;
 use super::checked_cluster::{CheckedCluster, Observed};
 use super::expectation::Expectation;
 use super::pattern::{Pattern, everything_in_flight};
-use super::{Command, Handling, Instruction, Scenario, ScenarioError};
+use super::{
+    Command, Handling, Instruction, MAX_ACTIONS, Scenario, ScenarioError, too_many_actions,
+};
 use crate::assertions::ASSERTIONS;
 use crate::convergence::CONVERGENCE;
 use crate::recovery::Possibility;
@@ -158,9 +160,6 @@ struct Run {
     other_violations: Vec<(usize, Violation)>,
 }
 
-/// The maximum number of actions of a run.
-const MAX_ACTIONS: usize = 1_000_000;
-
 /// The maximum number of actions of one `settle`.
 const SETTLE_LIMIT: usize = 10_000;
 
@@ -206,8 +205,7 @@ impl Run {
             return Ok(());
         }
         if self.performed.len() == MAX_ACTIONS {
-            let expected = "expected a shorter run; put `end` before this line";
-            return Err(format!("more than {MAX_ACTIONS} actions; {expected}"));
+            return Err(too_many_actions());
         }
         let performed = self.checked.perform(&action);
         let observed = performed.map_err(|invalid| format!("{action}: {invalid}"))?;
