@@ -70,9 +70,12 @@ fn run_refuses_files_and_ports_that_it_cannot_use() {
     let cluster = Cluster::init("run", 3);
     cluster.append(2, b"damaged\n");
     fs::write(cluster.folder.join("later.log"), "quorate-thin 2\n").unwrap();
+    // This sparse file fits into no memory.
+    fs::File::create(cluster.folder.join("huge.log")).unwrap().set_len(1 << 40).unwrap();
     let _taken = TcpListener::bind(("127.0.0.1", cluster.ports[0].peers)).unwrap();
 
     for (arguments, expected) in [
+        ("run huge.log", "huge.log: the first line is not"),
         ("run missing.log", "missing.log: no such file"),
         ("run n3.log", "n3.log: line 3 is damaged"),
         ("run later.log", "later.log: the first line is not \"quorate-thin 1\""),
