@@ -5,9 +5,11 @@ use crate::cli::shell::escape;
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
 use std::fmt::Write;
 
-/// Escapes a text for XML and HTML. XML has no form of most control characters.
+/// Escapes a text for XML and HTML. XML has no form of most control characters, U+FFFE and U+FFFF.
 pub(super) fn escaped(text: &str) -> String {
     escape::lines(text)
+        .replace('\u{fffe}', r"\ufffe")
+        .replace('\u{ffff}', r"\uffff")
         .replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;")
@@ -36,4 +38,9 @@ pub(crate) fn xml(outcomes: &[Outcome]) -> String {
         let _ = writeln!(out, "  {test}{result}</testcase>");
     }
     out + "</testsuite>\n"
+}
+
+#[test]
+fn characters_that_xml_forbids_are_escaped() {
+    assert_eq!(escaped("\0\u{fffd}\u{fffe}\u{ffff}"), "\\u0000\u{fffd}\\ufffe\\uffff");
 }
