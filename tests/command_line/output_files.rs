@@ -48,3 +48,64 @@ fn a_named_pipe_receives_the_output() {
         assert_ne!(reader.join().expect("it has read"), "", "{line}: {}", run.stderr);
     }
 }
+
+/// Command lines in which an output is an input or another output. `link` leads to `run.txt`.
+const CLASHES: &[&str] = &[
+    "check single --invariant own.tla --save own.tla",
+    "check single --invariant own.cfg --itf own.tla",
+    "check single --save new --coverage new",
+    "simulate --steps 10 --invariant own.tla --save own.tla",
+    "simulate --steps 10 --save new --html new",
+    "ci --budget 1s --invariant own.tla --junit own.tla",
+    "ci --budget 1s --junit counterexample.html",
+    "explore run.txt --html link",
+    "replay link --mermaid ./run.txt",
+    "show leader_elected --from run.txt --save run.txt",
+    "audit . --invariant own.tla --itf own.tla",
+    "audit . --mermaid n1-000001.record",
+    "audit --trace page.html --html page.html",
+    #[cfg(feature = "servers")]
+    "simulate-servers --seeds 1 --duration 100ms --progress new --save new",
+];
+
+#[test]
+fn no_output_replaces_an_input_or_another_output() {
+    let mut session = Session::new("output_clashes");
+    session.write("own.tla", "Holds == TRUE");
+    session.write("own.cfg", "INVARIANT Holds");
+    session.write("run.txt", "scenario version=1\nsetting servers=3 network=faulty\nend\n");
+    session.write("n1-000001.record", "a recording");
+    session.write("page.html", "<!doctype html>");
+    symlink("run.txt", session.directory.join("link")).expect("linked");
+
+    for line in CLASHES {
+        let run = session.run(line);
+        assert!(run.stderr.contains("which this command also uses"), "{line}: {}", run.stderr);
+        run.must_fail(64);
+    }
+}
+
+#[test]
+fn a_page_replaces_only_a_page_or_an_empty_file() {
+    let mut session = Session::new("output_pages");
+    session.write("notes.txt", "notes");
+    for command in [
+        "explore",
+        "replay figure-8",
+        "check single",
+        "simulate --steps 10",
+        "ci --budget 1s",
+        "audit --trace absent",
+    ] {
+        let run = session.run(&format!("{command} --html notes.txt"));
+        run.must_fail(64);
+        assert!(run.stderr.contains("--html notes-2.html"), "{command}: {}", run.stderr);
+        assert_eq!(session.read("notes.txt"), "notes");
+    }
+
+    session.write("empty", "");
+    session.write("old.html", "<!DOCTYPE html>");
+    for file in ["empty", "empty", "old.html", "notes-2.html", "/dev/null"] {
+        assert_eq!(session.run(&format!("explore --html {file}")).code, Some(0), "{file}");
+    }
+}

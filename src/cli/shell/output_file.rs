@@ -4,15 +4,10 @@
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::text::shell_word;
 use quorate_text::output::{self, Destination};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The suggested file name for a counterexample.
 pub(crate) const COUNTEREXAMPLE: &str = "counterexample.txt";
-
-/// Checks that a file could be written to the path that an option names.
-pub(crate) fn must_be_writable(option: &str, file: Option<&Path>) -> Result<(), Failure> {
-    file.map_or(Ok(()), |file| destination(option, file).map(drop))
-}
 
 /// Returns the place to which the path of an option leads, if a file could be written there.
 pub(crate) fn destination(option: &str, file: &Path) -> Result<Destination, Failure> {
@@ -39,25 +34,6 @@ pub(crate) fn destination(option: &str, file: &Path) -> Result<Destination, Fail
 /// Returns whether a path leads to a device or a pipe, which has no earlier output to read.
 pub(crate) fn is_stream(file: &Path) -> bool {
     matches!(Destination::of(file), Ok(Destination::Stream(_)))
-}
-
-/// Checks that no output would overwrite an input or another output.
-pub(crate) fn must_differ(
-    inputs: &[PathBuf],
-    outputs: &[(&str, Option<&Path>)],
-) -> Result<(), Failure> {
-    let mut used: Vec<PathBuf> =
-        inputs.iter().filter_map(|file| file.canonicalize().ok()).collect();
-    for (option, file) in outputs {
-        // A stream loses nothing.
-        let Some(Ok(Destination::File(path))) = file.map(Destination::of) else { continue };
-        if used.contains(&path) {
-            let found = format!("{option}: {:?}, which this command also uses", path.display());
-            return Err(Failure::usage(format_args!("{found}; expected another file")));
-        }
-        used.push(path);
-    }
-    Ok(())
 }
 
 /// Writes a file.

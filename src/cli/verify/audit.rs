@@ -8,6 +8,7 @@ use crate::cli::shell::values::{self, Format};
 use crate::cli::verify::audit_trace;
 use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::export::Export;
+use crate::cli::verify::files::Files;
 use crate::cli::verify::invariants::{self, Invariants};
 use quorate_audit::{Coverage, RecordedViolation, Report, audit_with};
 use quorate_core::Term;
@@ -38,6 +39,18 @@ pub(crate) struct AuditArguments {
     export: Export,
 }
 
+impl AuditArguments {
+    /// Returns the files that the command reads and writes.
+    pub(crate) fn files(&self) -> Files {
+        self.export
+            .files()
+            .reads(self.directories.iter().flat_map(|directory| recordings(directory)))
+            .reads(self.trace.clone())
+            .reads(self.invariants.files())
+            .writes("--html", self.html.as_deref())
+    }
+}
+
 pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
     let directories = &arguments.directories;
     let custom = &mut arguments.invariants.load_safety()?;
@@ -47,7 +60,7 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
         return audit_trace::run(&arguments.trace, custom, html, arguments.format);
     }
     custom.note_refinement();
-    arguments.export.check(&[], arguments.html.as_deref())?;
+    arguments.export.check()?;
     let length = directories.iter().map(|directory| length(directory)).sum();
     let (begun, mut line) = (Instant::now(), ProgressLine::new());
     let result = audit_with(directories, custom, &mut |done| {
@@ -79,6 +92,13 @@ fn remedy(arguments: &[PathBuf]) -> String {
     }
     let files = Vec::from_iter(arguments.iter().map(|file| shell_word(&file.to_string_lossy())));
     format!("for a trace of another Raft, try {QUORATE} audit --trace {}", files.join(" "))
+}
+
+/// Returns the files of the recordings in a directory. An export may lie beside them.
+fn recordings(directory: &Path) -> Vec<PathBuf> {
+    let files = std::fs::read_dir(directory).into_iter().flatten().flatten();
+    let is_recording = |file: &PathBuf| file.extension().is_some_and(|found| found == "record");
+    files.map(|file| file.path()).filter(is_recording).collect()
 }
 
 /// Returns the total size of the files in a directory.

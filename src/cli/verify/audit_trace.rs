@@ -3,7 +3,7 @@
 use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
-use crate::cli::shell::output_file::{self, must_be_writable, must_differ};
+use crate::cli::shell::output_file;
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print, print_json};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped};
 use crate::cli::shell::values::Format;
@@ -27,8 +27,6 @@ pub(crate) fn run(
     html: Option<&Path>,
     format: Format,
 ) -> Result<Exit, Failure> {
-    must_be_writable("--html", html)?;
-    must_differ(files, &[("--html", html)])?;
     let (begun, mut line) = (Instant::now(), ProgressLine::new());
     let mut progress = |events| {
         let elapsed = begun.elapsed();

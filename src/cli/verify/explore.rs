@@ -2,11 +2,12 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::{QUORATE, with_servers};
-use crate::cli::shell::output_file::{must_be_writable, write};
+use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::shell_word;
 use crate::cli::shell::values::{self, destination, expanded, find_name};
 use crate::cli::verify::explore_models::search_models;
+use crate::cli::verify::files::Files;
 use crate::cli::verify::invariants::Invariants;
 use crate::cli::verify::stories::read;
 use quorate_explorer::{Explorer, NEW_RUN, Steps, saved};
@@ -46,12 +47,21 @@ pub(crate) struct ExploreArguments {
     html: Option<PathBuf>,
 }
 
+impl ExploreArguments {
+    /// Returns the files that the command reads and writes.
+    pub(crate) fn files(&self) -> Files {
+        Files::default()
+            .reads(self.run.iter().map(|word| expanded(word.into())))
+            .reads(self.invariants.files())
+            .writes("--html", self.html.as_deref())
+    }
+}
+
 pub(crate) fn run(
     arguments: &ExploreArguments,
     fetch: Option<FetchStatus>,
 ) -> Result<Exit, Failure> {
     let ExploreArguments { run, invariants, port, html } = arguments;
-    must_be_writable("--html", html.as_deref())?;
     let explorer = match run.as_slice() {
         [address, ..] if is_address(address) => {
             let live = run.iter().map(|address| live_server(address)).collect::<Result<_, _>>()?;

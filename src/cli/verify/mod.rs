@@ -14,6 +14,7 @@ mod end_to_end;
 pub(crate) mod explore;
 mod explore_models;
 mod export;
+mod files;
 mod formulas;
 mod history;
 mod inductive;
@@ -36,6 +37,7 @@ mod stories;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use explore::FetchStatus;
+use files::Files;
 
 /// A subcommand that checks something or shows a run.
 #[derive(clap::Subcommand)]
@@ -82,6 +84,27 @@ impl VerifyCommand {
         }
     }
 
+    /// Returns the files that the subcommand reads and writes.
+    fn files(&self) -> Files {
+        match self {
+            VerifyCommand::Check(arguments) => arguments.files(),
+            VerifyCommand::Explore(arguments) => arguments.files(),
+            VerifyCommand::Show(arguments) => arguments.files(),
+            VerifyCommand::Simulate(arguments) => arguments.files(),
+            #[cfg(feature = "servers")]
+            VerifyCommand::SimulateServers(arguments) => arguments.files(),
+            VerifyCommand::Replay(arguments) => arguments.files(),
+            VerifyCommand::Ci(arguments) => arguments.files(),
+            VerifyCommand::Audit(arguments) => arguments.files(),
+            // These have no option that names an output file.
+            VerifyCommand::List(_)
+            | VerifyCommand::History(_)
+            | VerifyCommand::Inductive(_)
+            | VerifyCommand::Prove(_)
+            | VerifyCommand::Coverage(_) => Files::default(),
+        }
+    }
+
     /// Runs the subcommand. Without `fetch`, `explore` refuses to watch live servers.
     pub(crate) fn run(
         self,
@@ -91,6 +114,7 @@ impl VerifyCommand {
         if let Some(rebuild) = self.rebuild() {
             compiled_core::warn_if_different(rebuild, line);
         }
+        self.files().check(line)?;
         match self {
             VerifyCommand::Check(arguments) => check::run(&arguments, line),
             VerifyCommand::Explore(arguments) => explore::run(&arguments, fetch),

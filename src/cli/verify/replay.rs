@@ -1,13 +1,13 @@
 //! `quorate replay`: runs a scenario on the core with all checks enabled.
 
 use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::output_file::must_be_writable;
 use crate::cli::shell::terminal::{Colour, coloured, print, print_unwrapped};
 use crate::cli::shell::text::count;
 use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::diagram::diagram;
 use crate::cli::verify::explore;
 use crate::cli::verify::export::Export;
+use crate::cli::verify::files::Files;
 use crate::cli::verify::invariants::{self, Invariants};
 use crate::cli::verify::scenario_1;
 use crate::cli::verify::stories::read;
@@ -39,10 +39,20 @@ pub(crate) struct ReplayArguments {
     export: Export,
 }
 
+impl ReplayArguments {
+    /// Returns the files that the command reads and writes.
+    pub(crate) fn files(&self) -> Files {
+        self.export
+            .files()
+            .reads([self.file.clone()])
+            .reads(self.invariants.files())
+            .writes("--html", self.html.as_deref())
+    }
+}
+
 pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     let (file, html) = (&arguments.file, arguments.html.as_deref());
-    must_be_writable("--html", html)?;
-    arguments.export.check(&[vec![file.clone()], arguments.invariants.files()].concat(), html)?;
+    arguments.export.check()?;
     let text = arguments.invariants.put_into(read(file, "replay")?)?;
     let fail = |error| Failure::new(Exit::BadData, format_args!("{}: {error}", file.display()));
     let scenario = Scenario::parse(&text).map_err(fail)?;

@@ -8,6 +8,7 @@ use crate::cli::verify::bound_options::BoundOptions;
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::selection::AnyName;
 use crate::cli::verify::export::Export;
+use crate::cli::verify::files::Files;
 use crate::cli::verify::invariants::Invariants;
 use crate::cli::verify::memory;
 use clap::{ArgAction, Command, FromArgMatches};
@@ -142,6 +143,17 @@ fn model() -> impl clap::builder::TypedValueParser<Value = &'static str> {
 }
 
 impl CheckArguments {
+    /// Returns the files that the command reads and writes.
+    pub(crate) fn files(&self) -> Files {
+        self.export
+            .files()
+            .reads(self.invariants.files())
+            .reads(self.hosts.clone())
+            .writes("--save", self.save.as_deref())
+            .writes("--html", self.html.as_deref())
+            .writes("--coverage", self.coverage.as_deref())
+    }
+
     /// Parses arguments that this program has written itself.
     pub(crate) fn of(words: &str) -> CheckArguments {
         let command = Command::new("check").no_binary_name(true).args_override_self(true);

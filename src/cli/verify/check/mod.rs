@@ -25,7 +25,7 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
-use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
+use crate::cli::shell::output_file::{COUNTEREXAMPLE, write};
 use crate::cli::shell::terminal::{note, print, print_json};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::conclusion::Conclusion;
@@ -79,10 +79,7 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
         let next = format!("{QUORATE} check {} --update-counts", model.name);
         return Err(Failure::usage(format!("--update-counts; expected no liveness; try {next}")));
     }
-    must_be_writable("--save", arguments.save.as_deref())?;
-    must_be_writable("--html", arguments.html.as_deref())?;
-    let (html, save) = (arguments.html.as_deref(), arguments.save.as_deref());
-    arguments.export.check_with_save(&arguments.invariants.files(), html, save)?;
+    arguments.export.check()?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     memory::must_suffice(arguments.threads())?;
     let run = Run { arguments, line, model, custom, begun, formulas };

@@ -24,12 +24,13 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
-use crate::cli::shell::output_file::{must_be_writable, write};
+use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::{note, print, print_unwrapped};
 use crate::cli::shell::text::{count, seconds, shown, use_fixed_width};
 use crate::cli::shell::values;
 use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::end_to_end::{PropertyOption, QUICKEST_BUILD, is_local};
+use crate::cli::verify::files::Files;
 use crate::cli::verify::invariants::{self, Invariants};
 use crate::cli::verify::memory;
 use context::{Budget, Request};
@@ -70,6 +71,16 @@ pub(crate) struct CiArguments {
     threads: usize,
 }
 
+impl CiArguments {
+    /// Returns the files that the command reads and writes.
+    pub(crate) fn files(&self) -> Files {
+        Files::default()
+            .reads(self.invariants.files())
+            .writes("--html", Some(&self.html))
+            .writes("--junit", self.junit.as_deref())
+    }
+}
+
 /// The greatest number of rounds. Each doubles the size of the models, so no machine gets further.
 const MAX_ROUNDS: u64 = 40;
 
@@ -91,8 +102,6 @@ impl Results {
 pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, Failure> {
     request_huge_pages(true);
     memory::must_suffice(arguments.threads)?;
-    must_be_writable("--junit", arguments.junit.as_deref())?;
-    must_be_writable("--html", Some(&arguments.html))?;
     if arguments.junit.is_some() {
         use_fixed_width();
     }

@@ -11,14 +11,14 @@ mod step;
 
 use crate::cli::shell::exit::Failure;
 use crate::cli::shell::invocation::QUORATE;
-use crate::cli::shell::output_file::{must_be_writable, must_differ};
 use crate::cli::shell::terminal::note;
 use crate::cli::shell::values;
+use crate::cli::verify::files::Files;
 use documents::Documents;
 use quorate_audit::Report;
 use quorate_models::Counterexample;
 use quorate_specification::{Replay, Violation};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// The options of a command that exports its run.
 #[derive(clap::Args, Clone, Debug)]
@@ -35,28 +35,21 @@ pub(crate) struct Export {
 }
 
 impl Export {
-    /// Checks the options before the work begins. The command also reads `inputs`, and writes `html`.
-    pub(crate) fn check(&self, inputs: &[PathBuf], html: Option<&Path>) -> Result<(), Failure> {
-        self.check_with_save(inputs, html, None)
+    /// Returns the files that these options name.
+    pub(crate) fn files(&self) -> Files {
+        Files::default()
+            .writes("--mermaid", self.mermaid.as_deref())
+            .writes("--itf", self.itf.as_deref())
     }
 
-    /// Does the same for a command that also has `--save`.
-    pub(crate) fn check_with_save(
-        &self,
-        inputs: &[PathBuf],
-        html: Option<&Path>,
-        save: Option<&Path>,
-    ) -> Result<(), Failure> {
+    /// Checks the options before the work begins.
+    pub(crate) fn check(&self) -> Result<(), Failure> {
         if self.last.is_some() && !self.is_wanted() {
             let expected =
                 format!("expected --mermaid or --itf with it; try {QUORATE} help replay");
             return Err(Failure::usage(format_args!("--last: nothing is exported; {expected}")));
         }
-        let (mermaid, itf) = (self.mermaid.as_deref(), self.itf.as_deref());
-        must_be_writable("--mermaid", mermaid)?;
-        must_be_writable("--itf", itf)?;
-        let outputs = [("--save", save), ("--html", html), ("--mermaid", mermaid), ("--itf", itf)];
-        must_differ(inputs, &outputs)
+        Ok(())
     }
 
     /// Exports the run of a scenario, up to its verdict.

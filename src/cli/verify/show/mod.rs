@@ -17,7 +17,7 @@ use crate::cli::shell::allocator::request_huge_pages;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
-use crate::cli::shell::output_file::{must_be_writable, must_differ, write};
+use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::print;
 use crate::cli::verify::{explore, invariants};
 use arguments::ShowArguments;
@@ -35,16 +35,7 @@ pub(crate) fn run(arguments: &ShowArguments, line: &CommandLine) -> Result<Exit,
     arguments.validate_together(line)?;
     let target = arguments.target()?;
     let file = arguments.file();
-    must_be_writable("--save", Some(&file))?;
-    must_differ(arguments.from.as_slice(), &[("--save", Some(&file))]).map_err(|_| {
-        let other = format!("{}-continued.txt", file.with_extension("").display());
-        Failure::usage(format_args!(
-            "--from: the new run would replace {}; expected another file for it; try {}",
-            file.display(),
-            line.with("--save", &other)
-        ))
-    })?;
-    arguments.export.check_with_save(arguments.from.as_slice(), None, Some(&file))?;
+    arguments.export.check()?;
 
     let stopper = interrupt::stopper()?;
     let question = &Question { arguments, line, target, stopper, begun: Instant::now() };

@@ -6,6 +6,7 @@ use crate::cli::shell::values::{
     self, Expected, Format, find_name, is_name, nearest_name, number, one_of,
 };
 use crate::cli::verify::end_to_end::PropertyOption;
+use crate::cli::verify::files::Files;
 use crate::cli::verify::invariants::Invariants;
 use quorate_models::simulation::{Checks, Faults, Plan};
 use std::path::PathBuf;
@@ -65,6 +66,15 @@ pub(crate) struct SimulateArguments {
 }
 
 impl SimulateArguments {
+    /// Returns the files that the command reads and writes.
+    pub(crate) fn files(&self) -> Files {
+        Files::default()
+            .reads(self.invariants.files())
+            .writes("--save", self.save.as_deref())
+            .writes("--html", self.html.as_deref())
+            .writes("--coverage", self.coverage.as_deref())
+    }
+
     pub(crate) fn plan(&self) -> Plan {
         let SimulateArguments { servers, seed, episode, faults, checks, .. } = *self;
         Plan { servers, seed, actions: self.steps, episode, faults, checks }

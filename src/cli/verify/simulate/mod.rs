@@ -7,7 +7,7 @@ mod render;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
-use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
+use crate::cli::shell::output_file::{COUNTEREXAMPLE, write};
 use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
@@ -21,8 +21,6 @@ use std::time::{Duration, Instant};
 
 pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<Exit, Failure> {
     arguments.validate_together(line)?;
-    must_be_writable("--save", arguments.save.as_deref())?;
-    must_be_writable("--html", arguments.html.as_deref())?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     let mut custom = arguments.invariants.load_for_simulation()?;
     if arguments.refines() {

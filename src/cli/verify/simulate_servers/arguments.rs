@@ -1,6 +1,7 @@
 //! The arguments of `quorate simulate-servers`.
 
 use crate::cli::shell::values::{self, Format, number, one_of};
+use crate::cli::verify::files::Files;
 use crate::cli::verify::simulate_servers::numbers::{self, Numbers};
 use quorate_simulation::{Choices, ChosenChanges, Goal};
 use quorate_specification::custom::Properties;
@@ -68,6 +69,13 @@ pub(crate) struct SimulateServersArguments {
 }
 
 impl SimulateServersArguments {
+    /// Returns the files that the command reads and writes.
+    pub(crate) fn files(&self) -> Files {
+        Files::default()
+            .writes("--progress", self.progress.as_deref())
+            .writes("--save", self.save.as_deref())
+    }
+
     /// Lists the refinement as unchecked, if the audit runs and does not know some message.
     pub(crate) fn promised_properties(&self) -> Properties {
         let mut promised = Properties::default();

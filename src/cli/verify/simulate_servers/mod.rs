@@ -11,7 +11,7 @@ pub(crate) mod render;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
-use crate::cli::shell::output_file::{is_stream, must_be_writable, write};
+use crate::cli::shell::output_file::{is_stream, write};
 use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::conclusion::Conclusion;
@@ -28,8 +28,6 @@ pub(crate) fn run(
     arguments: &SimulateServersArguments,
     line: &CommandLine,
 ) -> Result<Exit, Failure> {
-    must_be_writable("--save", arguments.save.as_deref())?;
-    must_be_writable("--progress", arguments.progress.as_deref())?;
     // A stream has nothing to resume from, and receives only the last progress.
     let stream = arguments.progress.as_deref().filter(|path| is_stream(path));
     let file = arguments.progress.as_deref().filter(|path| !is_stream(path));
