@@ -70,12 +70,9 @@ fn run_refuses_files_and_ports_that_it_cannot_use() {
     let cluster = Cluster::init("run", 3);
     cluster.append(2, b"damaged\n");
     fs::write(cluster.folder.join("later.log"), "quorate-thin 2\n").unwrap();
-    // This sparse file fits into no memory.
-    fs::File::create(cluster.folder.join("huge.log")).unwrap().set_len(1 << 40).unwrap();
     let _taken = TcpListener::bind(("127.0.0.1", cluster.ports[0].peers)).unwrap();
 
     for (arguments, expected) in [
-        ("run huge.log", "huge.log: the first line is not"),
         ("run missing.log", "missing.log: no such file"),
         ("run n3.log", "n3.log: line 3 is damaged"),
         ("run later.log", "later.log: the first line is not \"quorate-thin 1\""),
@@ -99,4 +96,17 @@ fn second_server_on_one_file_is_refused() {
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(error.contains("n1.log: a running server is using this file"), "{error}");
     assert_eq!(output.status.code(), Some(1));
+}
+
+#[test]
+fn a_file_of_another_kind_is_refused_before_it_is_loaded() {
+    let cluster = Cluster::init("huge", 1);
+    // This sparse file fits into no memory.
+    let huge = cluster.folder.join("huge.log");
+    fs::File::create(&huge).unwrap().set_len(1 << 40).unwrap();
+    let output = HARNESS.command().arg("run").arg(&huge).output().unwrap();
+    fs::remove_file(&huge).unwrap();
+
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(error.contains("the first line is not"), "{error}");
 }
