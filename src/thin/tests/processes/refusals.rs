@@ -97,3 +97,16 @@ fn second_server_on_one_file_is_refused() {
     assert!(error.contains("n1.log: a running server is using this file"), "{error}");
     assert_eq!(output.status.code(), Some(1));
 }
+
+#[test]
+fn a_file_of_another_kind_is_refused_before_it_is_loaded() {
+    let cluster = Cluster::init("huge", 1);
+    // This sparse file fits into no memory.
+    let huge = cluster.folder.join("huge.log");
+    fs::File::create(&huge).unwrap().set_len(1 << 40).unwrap();
+    let output = HARNESS.command().arg("run").arg(&huge).output().unwrap();
+    fs::remove_file(&huge).unwrap();
+
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(error.contains("the first line is not"), "{error}");
+}
