@@ -7,7 +7,7 @@ use std::net::TcpListener;
 const FALSE: &str = "\\* Some server wins.\nNoLeader == \\A i \\in Server :\n  state[i] # Leader\n";
 
 const VACUOUS: &str = r"CommitMonotonic(i) == restarted \/ commitIndex'[i] >= commitIndex[i]
-Late == \A i \in Server : currentTerm[i] = 9000 => FALSE";
+Late == \A i \in Server : currentTerm[i] = 9000 => state[i] = Leader";
 
 const UNDEFINED: &str = r"First == \A i \in Server : state[i] = Candidate => log[i][1].term = 1";
 
@@ -28,7 +28,7 @@ fn violation_is_saved_with_its_property() {
         ("check small --threads 1 --search bfs --invariant false.tla --save run.txt", 1),
         ("replay run.txt", 1),
         ("replay run.txt --invariant vacuous.tla", 0),
-        ("check small --threads 1 --invariant vacuous.tla", 0),
+        ("check small --threads 1 --invariant vacuous.tla", 2),
         ("check small --threads 1 --invariant vacuous.tla --property commit_monotonic", 0),
         ("simulate --steps 2000 --threads 1 --faults none --invariant false.tla", 1),
         ("explore run.txt --invariant false.tla --html run.html", 0),
