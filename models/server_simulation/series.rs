@@ -27,8 +27,22 @@ pub struct Total {
     pub dead: u64,
     /// The number of runs whose linearizability check gave up.
     pub undecided: u64,
-    /// The smallest seed that was not run.
+    /// The seed of the next run.
     pub next_seed: u64,
+}
+
+impl Total {
+    /// Counts the run of [`Total::next_seed`].
+    pub fn add(&mut self, outcome: &Outcome) {
+        self.runs += 1;
+        self.simulated += outcome.simulated;
+        self.requests += outcome.requests;
+        self.faults += outcome.faults;
+        self.replacements += outcome.replacements;
+        self.dead += outcome.dead;
+        self.undecided += u64::from(outcome.is_undecided);
+        self.next_seed += 1;
+    }
 }
 
 /// A run with a violation.
@@ -64,6 +78,8 @@ impl Goal {
 
 struct State {
     total: Total,
+    /// The total before its last run, which has not reached the goal.
+    previous: Total,
     coverage: Coverage,
     /// The outcomes that wait for those of smaller seeds. A resumed series repeats their runs.
     waiting: BTreeMap<u64, (Outcome, Coverage)>,
@@ -71,11 +87,24 @@ struct State {
     failure: Option<Failure>,
 }
 
+impl State {
+    fn new(total: Total) -> State {
+        State {
+            total,
+            previous: total,
+            coverage: Coverage::default(),
+            waiting: BTreeMap::new(),
+            next: total.next_seed,
+            failure: None,
+        }
+    }
+}
+
 /// Runs one seed after another until a goal is reached, a run fails, or `is_stopped` returns true.
 /// A stop abandons the current runs. The sum begins with `total`. Calls `show` after each run.
 ///
 /// Of several failures, the one with the smallest seed counts. So the result does not depend on the
-/// number of threads.
+/// number of threads. The sum never includes a failed run, so a resumed series repeats it.
 pub fn run_series(
     choices: &Choices,
     total: Total,
@@ -98,14 +127,7 @@ pub fn run_series_with_coverage(
     is_stopped: &(dyn Fn() -> bool + Sync),
     show: &(dyn Fn(&Total) + Sync),
 ) -> (Total, Option<Failure>, Coverage) {
-    let next = total.next_seed;
-    let state = Mutex::new(State {
-        total,
-        coverage: Coverage::default(),
-        waiting: BTreeMap::new(),
-        next,
-        failure: None,
-    });
+    let state = Mutex::new(State::new(total));
     std::thread::scope(|scope| {
         for _ in 0..threads.max(1) {
             scope.spawn(|| {
@@ -120,8 +142,25 @@ pub fn run_series_with_coverage(
             });
         }
     });
-    let State { total, failure, coverage, .. } =
+    conclude(state, goal, show)
+}
+
+/// Returns the result of a series whose threads have ended.
+fn conclude(
+    state: Mutex<State>,
+    goal: Goal,
+    show: &dyn Fn(&Total),
+) -> (Total, Option<Failure>, Coverage) {
+    let State { mut total, previous, failure, coverage, .. } =
         state.into_inner().unwrap_or_else(PoisonError::into_inner);
+
+    // A run beyond the goal has failed. A series that resumed at the goal would not repeat it.
+    if let Some(failure) = &failure
+        && goal.is_reached(&total)
+    {
+        total = Total { next_seed: failure.plan.seed, ..previous };
+        show(&total);
+    }
     (total, failure, coverage)
 }
 
@@ -151,36 +190,54 @@ fn finish(
     show: &dyn Fn(&Total),
 ) {
     let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
-    let State { total, coverage, waiting, failure, .. } = &mut *state;
+    let State { total, previous, coverage, waiting, failure, .. } = &mut *state;
     let seed = plan.seed;
-    if outcome.violation.is_some() && failure.as_ref().is_none_or(|other| seed < other.plan.seed) {
-        *failure = Some(Failure { plan, outcome: outcome.clone() });
+    if outcome.violation.is_none() {
+        waiting.insert(seed, (outcome, cases));
+    } else if failure.as_ref().is_none_or(|other| seed < other.plan.seed) {
+        *failure = Some(Failure { plan, outcome });
     }
-    waiting.insert(seed, (outcome, cases));
+
     // Other threads may have run beyond the goal, by a distance that depends on their speed.
     while !goal.is_reached(total)
         && let Some((outcome, cases)) = waiting.remove(&total.next_seed)
     {
         coverage.add(&cases);
-        total.runs += 1;
-        total.simulated += outcome.simulated;
-        total.requests += outcome.requests;
-        total.faults += outcome.faults;
-        total.replacements += outcome.replacements;
-        total.dead += outcome.dead;
-        total.undecided += u64::from(outcome.is_undecided);
-        total.next_seed += 1;
+        *previous = *total;
+        total.add(&outcome);
     }
     show(total);
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Goal, Total, run_series, run_series_with_coverage};
-    use crate::coverage::Rule;
-    use crate::plan::Choices;
+    use super::{Goal, State, Total, conclude, finish, run_series, run_series_with_coverage};
+    use crate::Violation;
+    use crate::coverage::{Coverage, Rule};
+    use crate::plan::{Choices, Plan};
     use crate::world::clock::simulated_time;
+    use std::sync::Mutex;
     use std::time::Duration;
+
+    #[test]
+    fn a_series_resumes_at_its_failure_even_beyond_the_goal() {
+        let choices = Choices { duration: Some(Duration::from_secs(1)), ..Choices::default() };
+        let passed = crate::run(Plan::new(1, &choices));
+        let mut failed = passed.clone();
+        failed.violation = Some(Violation { check: "seeded", why: String::new() });
+
+        for goal in [Goal::Seed(4), Goal::Simulated(Duration::from_millis(1))] {
+            let state = Mutex::new(State::new(Total { next_seed: 1, ..Total::default() }));
+            for (seed, outcome) in [(1, &passed), (3, &passed), (2, &failed)] {
+                let plan = Plan::new(seed, &choices);
+                finish(&state, goal, plan, outcome.clone(), Coverage::default(), &|_| ());
+            }
+
+            let (total, ..) = conclude(state, goal, &|_| ());
+            assert_eq!(total.next_seed, 2, "{goal:?}");
+            assert!(!goal.is_reached(&total), "{goal:?}");
+        }
+    }
 
     #[test]
     fn runs_beyond_the_goal_do_not_count() {

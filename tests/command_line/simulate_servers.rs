@@ -51,6 +51,19 @@ fn long_run_continues_where_it_stopped() {
 }
 
 #[test]
+fn a_resumed_series_repeats_its_violation() {
+    let mut session = Session::new("simulate_servers_violation");
+    let overload = "--servers 3 --clients 1000 --rate 100000 --duration 1s --minimise no";
+    let line = format!("simulate-servers {overload} --seeds 1 --progress done.json --format json");
+    for _ in 0..2 {
+        let run = session.run(&line);
+        assert_eq!(run.code, Some(1), "{}{}", run.stdout, run.stderr);
+        assert_eq!(json(&run.stdout)["runs"], 1);
+        assert_eq!(json(&session.read("done.json"))["next_seed"], 1);
+    }
+}
+
+#[test]
 fn the_next_command_runs_new_seeds() {
     let mut session = Session::new("simulate_servers_next");
     let small = "simulate-servers --servers 1 --clients 1 --rate 1 --duration 1s --faults none";

@@ -25,7 +25,7 @@ pub(super) fn run(seeds: &Range<u64>, context: &Context) -> Outcome {
     let begun = Instant::now();
     let failure = failure.map(|found| minimise(found, limit, &is_interrupted));
     let is_cut_short = is_interrupted() || begun.elapsed() > limit;
-    match failure.and_then(|failure| violated(failure, total.runs)) {
+    match failure.and_then(|failure| violated(failure, total.runs + 1)) {
         Some(outcome) if is_cut_short => {
             outcome.with_row("found", "the minimisation was stopped, so fewer faults may suffice")
         }

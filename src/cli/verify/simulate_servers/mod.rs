@@ -57,7 +57,7 @@ pub(crate) fn run(
         }
     };
     let choices = arguments.choices();
-    let (total, failure, coverage) =
+    let (mut total, failure, coverage) =
         run_series_with_coverage(&choices, begin, goal, arguments.threads, &is_stopped, &show);
     if let Some(stream) = stream {
         shown.lock().unwrap_or_else(PoisonError::into_inner).1 = progress::write(stream, &total);
@@ -66,6 +66,12 @@ pub(crate) fn run(
     let (progress_line, written) = shown.into_inner().unwrap_or_else(PoisonError::into_inner);
     progress_line.end();
     written?;
+    // The report counts the failed run. The saved progress does not, so the next command repeats it.
+    if let Some(failure) = &failure
+        && failure.plan.seed == total.next_seed
+    {
+        total.add(&failure.outcome);
+    }
     // The log already shows the failed run, and a minimised one would not match it.
     let must_minimise = arguments.minimise && !arguments.log;
     let failure = failure.map(|failure| match must_minimise {
