@@ -35,6 +35,7 @@ mod stories;
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
+use compiled_core::OnDifference;
 use explore::FetchStatus;
 
 /// A subcommand that checks something or shows a run.
@@ -82,6 +83,16 @@ impl VerifyCommand {
         }
     }
 
+    /// Returns what the subcommand does if the clone has another core than this program.
+    fn on_another_core(&self) -> OnDifference {
+        match self {
+            VerifyCommand::Explore(_) => OnDifference::Warn,
+            // The search has restarted itself on disk. It compared the cores when it began.
+            VerifyCommand::Check(_) if check::has_restarted() => OnDifference::Warn,
+            _ => OnDifference::Refuse,
+        }
+    }
+
     /// Runs the subcommand. Without `fetch`, `explore` refuses to watch live servers.
     pub(crate) fn run(
         self,
@@ -89,7 +100,7 @@ impl VerifyCommand {
         fetch: Option<FetchStatus>,
     ) -> Result<Exit, Failure> {
         if let Some(rebuild) = self.rebuild() {
-            compiled_core::warn_if_different(rebuild, line);
+            compiled_core::compare(rebuild, line, self.on_another_core())?;
         }
         match self {
             VerifyCommand::Check(arguments) => check::run(&arguments, line),

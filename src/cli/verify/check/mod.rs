@@ -34,6 +34,7 @@ use crate::cli::verify::{coverage, explore, formulas, inductive, invariants, mem
 use arguments::CheckArguments;
 use checkpoint::Subject;
 use finished::Finished;
+pub(super) use on_disk::has_restarted;
 use progress::ProgressPrinter;
 use quorate_models::on_disk::{ErrorKind, Workers};
 use quorate_models::{

@@ -35,6 +35,11 @@ const RESERVED_FILES: u64 = 128;
 /// The environment variable that holds the milliseconds spent before the search restarted on disk.
 const SPENT: &str = "QUORATE_SPENT_MILLISECONDS";
 
+/// Returns whether this process continues a search that has run out of memory.
+pub(crate) fn has_restarted() -> bool {
+    std::env::var_os(SPENT).is_some()
+}
+
 /// Returns the time at which the user started the command. The time limit counts from there.
 pub(super) fn first_start() -> Instant {
     let spent = std::env::var(SPENT).ok().and_then(|text| text.parse().ok());

@@ -154,7 +154,8 @@ impl<'a> Checker<'a> {
             .arg(self.workspace.file(self.version))
             .args(search.split(' '));
         shell.env(schema::VARIABLE, mutant.map(|number| number.to_string()).unwrap_or_default());
-        shell.env("QUORATE_PROVED", PROVED).current_dir(self.workspace.tree.path());
+        // No tree keeps the core with all mutants, and the checker refuses to run in another clone.
+        shell.env("QUORATE_PROVED", PROVED).current_dir(std::env::temp_dir());
         shell.output().map_err(|error| format!("sh: {error}"))
     }
 }

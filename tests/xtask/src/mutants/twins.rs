@@ -40,6 +40,8 @@ pub(super) fn compare(verdict: &Verdict, program: &Path, tree: &Path) -> Result<
         script.replace(&format!("expect violated {property}"), &format!("expect violated {twin}"));
     let mut replay = Command::new(program);
     replay.arg("replay").arg(&file).arg("--invariant").arg(tree.join(FILE));
+    // In any other clone, the mutated command refuses to run.
+    replay.current_dir(tree);
     let output = fs::write(&file, script).and_then(|()| replay.output());
     let output = output.map_err(|error| format!("{}: {error}", file.display()))?;
     match String::from_utf8_lossy(&output.stdout).contains(&format!("VIOLATED {twin}: ")) {
