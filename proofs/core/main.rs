@@ -25,7 +25,7 @@ const TRANSPORT: &str = "../peers/rewrite.rs";
 /// Proves that the source of the core refines proofs/replication.epr and proofs/clients.epr.
 ///
 /// The exit status is 0 if all steps that ran hold, 1 if a goal fails, 2 if the executor refuses
-/// the source, and 3 if there is no solver.
+/// the source, and 3 if there is no solver or it keeps crashing.
 #[derive(Parser)]
 struct Arguments {
     /// Runs only these steps. `receive` means each `receive.*`
@@ -114,11 +114,8 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
     let first = arguments.first || arguments.mutations.is_some();
     let options = Options { settings, first, keep: arguments.keep, threads };
     let outcomes = prove_all(program, &steps, &options, &arguments.core);
-    let failed = outcomes.iter().filter(|outcome| !outcome.is_proved()).count();
-    if failed > 0 {
-        println!("NOT PROVED: {failed} of the {} steps that ran failed.", outcomes.len());
-        let fails_at_goal = outcomes.iter().any(|outcome| !outcome.failures.is_empty());
-        return Ok(ExitCode::from(if fails_at_goal { 1 } else { 2 }));
+    if let Some(code) = report_failure(&outcomes, &version) {
+        return Ok(code);
     } else if !arguments.steps.is_empty() {
         println!(
             "INCOMPLETE: the goals of {} of {} steps hold. A proof needs a run of all steps.",
@@ -137,6 +134,23 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
     }
     let run = |names| mutations::run(&source, &harness, names, program, &outcomes, &options);
     Ok(ExitCode::from(u8::from(!arguments.mutations.as_deref().map_or(Ok(true), run)?)))
+}
+
+/// Prints the verdict and returns its exit code, unless all steps hold.
+fn report_failure(outcomes: &[Outcome], version: &str) -> Option<ExitCode> {
+    let has_failed = |outcome: &&Outcome| !outcome.is_proved() && outcome.crash.is_none();
+    let failed: Vec<&Outcome> = outcomes.iter().filter(has_failed).collect();
+    if !failed.is_empty() {
+        println!("NOT PROVED: {} of the {} steps that ran failed.", failed.len(), outcomes.len());
+        let fails_at_goal = failed.iter().any(|outcome| !outcome.failures.is_empty());
+        return Some(ExitCode::from(if fails_at_goal { 1 } else { 2 }));
+    }
+
+    let status = outcomes.iter().find_map(|outcome| outcome.crash)?;
+    println!(
+        "NOT RUN: z3 {version} keeps crashing ({status}). Name another version with --solver."
+    );
+    Some(ExitCode::from(3))
 }
 
 /// Runs steps in parallel, and prints their progress and their results.
@@ -204,7 +218,11 @@ fn in_parallel<T: Sync, R: Send>(
 
 fn print_step(step: &Step, outcome: &Outcome) {
     let _together = std::io::stdout().lock();
-    let verdict = if outcome.is_proved() { "holds" } else { "FAILED" };
+    let verdict = match outcome.crash {
+        Some(_) => "no verdict: z3 crashed",
+        None if outcome.is_proved() => "holds",
+        None => "FAILED",
+    };
     println!("{:<40}{:>5} paths{:>6} goals  {verdict}", step.name, outcome.paths, outcome.goals);
     outcome.failures.iter().for_each(|failure| print!("{}", failure.report));
     outcome.refusal.iter().for_each(|why| println!("  step {}: refused: {why}", step.name));

@@ -142,6 +142,9 @@ fn judge(
     });
     for step in &steps {
         let outcome = prove(program, step, options);
+        if let Some(status) = outcome.crash {
+            return Err(format!("{} has no verdict, because z3 crashed ({status})", step.name));
+        }
         match (outcome.failures.first(), &outcome.refusal, &mutation.reason) {
             (Some(failure), _, None) => {
                 return Ok(format!("fails in {}: {}", step.name, failure.summary));

@@ -7,6 +7,7 @@ use crate::prover::Prover;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::PathBuf;
+use std::process::ExitStatus;
 
 /// The most lines of a counterexample.
 const MAX_VALUES: usize = 60;
@@ -60,6 +61,8 @@ pub struct Outcome {
     pub failures: Vec<Failure>,
     /// Why the step could not be run to its end.
     pub refusal: Option<String>,
+    /// How the solver has ended, if the step has no proof and a crash may be the reason.
+    pub crash: Option<ExitStatus>,
     /// The functions whose source ran.
     pub executed: BTreeSet<&'static str>,
     /// The functions whose replacement ran.
@@ -203,5 +206,8 @@ pub fn prove_counting(
             .unwrap_or_else(|why| error.replace(why).is_some())
     });
     outcome.refusal = explored.err().or(error);
+    if !outcome.is_proved() {
+        outcome.crash = solver.crash();
+    }
     outcome
 }

@@ -90,3 +90,42 @@ fn only_a_whole_proof_is_called_proved() {
         assert!(!output.lines().any(|line| line.starts_with("PROVED")), "{output}");
     }
 }
+
+/// Runs a step with a z3 that crashes at its first queries, and then proves every goal.
+#[cfg(unix)]
+fn run_with_crashes(crashes: u32) -> (i32, String) {
+    use std::os::unix::fs::PermissionsExt;
+
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("crashes-{crashes}"));
+    _ = std::fs::remove_dir_all(&folder);
+    std::fs::create_dir_all(&folder).unwrap();
+    let script = format!(
+        r#"#!/bin/sh
+        while read -r line; do
+            case $line in
+            *get-info*) echo '(:version "1.2.3")'; started=yes ;;
+            *check-sat*)
+                echo >> "$0.queries"
+                [ "$started" ] && [ $(wc -l < "$0.queries") -gt {crashes} ] || kill -KILL $$
+                case $line in *get-unsat-core*) echo unsat ;; *) echo unknown ;; esac ;;
+            *echo*) echo end ;;
+            esac
+        done"#
+    );
+    let solver = folder.join("z3");
+    std::fs::write(&solver, script).unwrap();
+    std::fs::set_permissions(&solver, std::fs::Permissions::from_mode(0o755)).unwrap();
+    run(&["--first", "--solver", solver.to_str().unwrap(), "set_insert"])
+}
+
+#[test]
+#[cfg(unix)]
+fn a_crash_of_the_solver_is_no_verdict() {
+    let (code, output) = run_with_crashes(1);
+    assert_eq!(code, 0, "{output}");
+
+    let (code, output) = run_with_crashes(1_000_000);
+    assert_eq!(code, 3, "{output}");
+    assert!(output.contains("NOT RUN: z3 1.2.3") && output.contains("SIGKILL"), "{output}");
+    assert!(!output.contains("PROVED"), "{output}");
+}
