@@ -74,7 +74,10 @@ fn without_messages(reply: Value) -> Value {
 /// Starts a server of Redis, and connects to it.
 fn start_redis() -> (Process, Client) {
     let port = free_ports(1)[0];
-    let mut command = Command::new("redis-server");
+    // `cargo xtask install redis` makes this link.
+    let link = concat!(env!("CARGO_MANIFEST_DIR"), "/target/redis/redis-server");
+    let program = if std::path::Path::new(link).exists() { link } else { "redis-server" };
+    let mut command = Command::new(program);
     command.args(["--save", "", "--bind", "127.0.0.1", "--port", &port.to_string()]);
     let process = Process(command.stdout(Stdio::null()).spawn().expect("installed"));
     (process, wait_for(|| Client::connect(port, TIMEOUT).map_err(|error| error.to_string())))

@@ -46,6 +46,8 @@ fn command_lines(missing: &[&Program], is_root: bool) -> Vec<String> {
         ));
     }
     lines.extend(downloads.into_iter().map(String::from));
+    let links = missing.iter().map(|program| program.install);
+    lines.extend(links.filter(|line| line.contains(" ln -sf ")).map(String::from));
     lines
 }
 
@@ -64,4 +66,12 @@ fn promtool_is_unpacked_without_installing_its_service() {
     use crate::programs::PROMTOOL;
     let lines = command_lines(&[&PROMTOOL], false);
     assert_eq!(lines, ["sudo apt-get --quiet update", PROMTOOL.install]);
+}
+
+#[test]
+fn redis_is_linked_without_installing_its_service() {
+    use crate::programs::REDIS;
+    let lines = command_lines(&[&REDIS], false);
+    assert!(lines[1].ends_with("--no-install-recommends redis-tools"), "{lines:?}");
+    assert_eq!(lines[2..], [REDIS.install]);
 }

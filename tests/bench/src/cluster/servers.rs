@@ -83,7 +83,8 @@ impl System {
             }
             System::Etcd if cfg!(feature = "etcd") => installed("etcd", INSTALL_ETCD)?,
             System::Etcd => return Err("no gRPC client; build with --features etcd".into()),
-            System::Redis => installed("redis-server", "install the system's package of Redis")?,
+            System::Redis if Path::new(REDIS_LINK).exists() => REDIS_LINK.into(),
+            System::Redis => installed("redis-server", "cargo xtask install redis")?,
         };
         let version = run(Command::new(&program).arg("--version"), TIMEOUT)?.stdout;
         eprintln!("-- {}", version.lines().next().unwrap_or_default());
@@ -235,6 +236,9 @@ impl Servers {
         self.cluster.running().map(|index| footprint::cpu_seconds(self.cluster.pid(index))).sum()
     }
 }
+
+/// The link that `cargo xtask install redis` makes.
+const REDIS_LINK: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/redis/redis-server");
 
 /// Finds a program on the search path.
 fn installed(name: &str, remedy: &str) -> Result<PathBuf, String> {
