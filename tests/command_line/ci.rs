@@ -30,7 +30,7 @@ fn run_in_which_no_check_ends_fails() {
     let session = Session::new("ci_vacuous");
     let mut command = quorate();
     command.args(["ci", "--budget", "1e-9s"]).current_dir(&session.directory);
-    command.env("GITHUB_ACTIONS", "true").env_remove("GITHUB_STEP_SUMMARY");
+    command.env("GITHUB_ACTIONS", "true");
     let run = Run::of(&command.output().expect("the command was built"));
     assert_eq!(run.code, Some(1), "{}{}", run.stdout, run.stderr);
     assert!(run.stdout.contains("::error title=quorate budget%3A VACUOUS::"), "{}", run.stdout);
@@ -56,7 +56,6 @@ fn checks_that_are_the_first_to_catch_a_mutation_run_before_all_others() {
     assert!(mutations.is_empty(), "no patches: {mutations:?}");
     let (session, mut command) = (Session::new("ci_order"), quorate());
     command.args(["ci", "--budget", "1e-9s"]).current_dir(&session.directory);
-    command.env_remove("GITHUB_STEP_SUMMARY");
     let table = Run::of(&command.output().expect("the command was built")).stdout;
     let order = table.lines().skip(1).filter_map(|row| row.split(' ').next());
     assert_eq!(BTreeSet::from_iter(order.take(catching.len())), catching);

@@ -130,7 +130,6 @@ fn ci_checks_the_file_in_its_models() {
     {
         let mut command = crate::session::quorate();
         command.args(["ci", "--invariant", file]).current_dir(&session.directory);
-        command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
         let output = command.output().expect("the command was built");
         let report = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(code), "{report}");

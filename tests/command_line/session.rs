@@ -31,6 +31,8 @@ pub(crate) fn quorate() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     // With this variable, the hints of a release build would begin with `cargo run`.
     command.env_remove("CARGO_PKG_NAME");
+    // `quorate ci` must not report to the job that runs the tests.
+    command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
     command
 }
 

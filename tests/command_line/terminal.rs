@@ -28,7 +28,6 @@ fn on_terminal_in(directory: &Path, line: &str, columns: u16, stream: Stream) ->
     let terminal = openpty(&size, None).expect("a terminal");
     let mut command = quorate();
     command.args(line.split(' ')).current_dir(directory).env("NO_COLOR", "1");
-    command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     stream(&mut command, terminal.slave.try_clone().expect("a descriptor").into());
 

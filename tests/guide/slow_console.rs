@@ -41,6 +41,9 @@ fn run(example: &Step<'_>, tree: &Path) -> Run {
         .args(&words[1..])
         .current_dir(tree)
         .env_remove("CARGO_TARGET_DIR")
+        // `quorate ci` must not report to the job that runs the tests.
+        .env_remove("GITHUB_ACTIONS")
+        .env_remove("GITHUB_STEP_SUMMARY")
         // Otherwise git would find the repository around the copy, and skip the patched files.
         .env("GIT_CEILING_DIRECTORIES", tree.parent().expect("a folder"))
         .output()

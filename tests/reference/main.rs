@@ -33,8 +33,6 @@ const HARNESS: Harness =
 /// Runs `quorate` in a directory. Spaces separate the arguments.
 fn quorate(directory: &Path, arguments: &str) -> Output {
     let mut command = HARNESS.command();
-    // In GitHub Actions, `quorate ci` would report on the job that runs this test.
-    command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
     command.current_dir(directory).args(arguments.split_whitespace());
     command.output().expect("the command starts")
 }

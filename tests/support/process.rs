@@ -14,6 +14,8 @@ pub fn piped(program: &Path) -> Command {
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // With this variable, the hints of a release build would begin with `cargo run`.
     command.env_remove("CARGO_PKG_NAME");
+    // `quorate ci` must not report to the job that runs the tests.
+    command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
     command
 }
 

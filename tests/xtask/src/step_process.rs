@@ -36,6 +36,8 @@ pub(crate) fn run(words: &[&OsStr], priority: Priority, file: &Path) -> io::Resu
 
     let mut shell = Command::new("sh");
     shell.args(["-c", TIMED]).arg(file);
+    // No `quorate ci` that a step starts, however indirectly, may report to the job on GitHub.
+    shell.env_remove("GITHUB_STEP_SUMMARY");
     if priority == Priority::Low {
         shell.args(NICE);
     }
