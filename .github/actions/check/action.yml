@@ -8,11 +8,11 @@ inputs:
     description: Whether to check that the core is still Raft (all), or only that no client is harmed (end-to-end)
     default: all
   rounds:
-    description: With end-to-end, the number of rounds that must all run within the budget, like 7
+    description: With end-to-end, the number of rounds that must all run within the budget; 7 if it is empty, unless incomplete is allow
     default: ""
   incomplete:
-    description: Whether checks that do not fit into the budget are allowed (allow) or fail the job (fail); with rounds they always fail it, and end-to-end without rounds needs allow
-    default: allow
+    description: Whether checks that do not fit into the budget fail the job (fail) or are warnings (allow); with rounds they always fail it
+    default: fail
   artifact:
     description: Name of the artifact with the counterexample; each job of a run needs its own
     default: counterexample
@@ -82,6 +82,9 @@ runs:
           options+=(--rounds "$ROUNDS")
         elif [ "$INCOMPLETE" = allow ]; then
           options+=(--allow-timeout)
+        elif [ "$PROPERTY" = end-to-end ]; then
+          # Without a number of rounds, the search only ends with its budget.
+          options+=(--rounds 7)
         fi
         status=0
         target/release/quorate ci "${options[@]}" || status=$?
