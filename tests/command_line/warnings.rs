@@ -66,6 +66,8 @@ fn without_a_property_only_a_missing_leader_or_an_unusable_bound_warns() {
         ("--commands 2 --elections 2 --max-term 2", None),
         ("--max-term 2", Some("the elections reach only term 1")),
         ("--max-term 2 --transfers 1", None),
+        // The budgets would allow three terms, but a single server leads until it crashes.
+        ("--max-term 3 --elections 3 --servers 1", Some("the elections reach only term 1")),
         ("--transfers 1", Some("no transfer led to a second leader")),
         ("--max-log 3", Some("no log grows beyond index 1")),
         ("--changes 1", None),
@@ -83,7 +85,30 @@ fn without_a_property_only_a_missing_leader_or_an_unusable_bound_warns() {
     }
 }
 
-/// The warnings about terms and logs are calculated from the bounds. The search itself judges them.
+#[test]
+fn a_formula_that_compares_commands_is_told_that_none_was_retried() {
+    let mut session = Session::new("warnings_retries");
+    for (condition, names_retries) in [
+        (r"\E m, n \in DOMAIN log[i] : m < n /\ log[i][m].value = log[i][n].value", true),
+        (r"Cardinality({entry.value : entry \in Range(log[i])}) < Len(log[i])", true),
+        (r"Len(log[i]) > 0 /\ log[i][1].value # NoOp", false),
+        (r"Len(log[i]) > 0 /\ VotersOf(log[i][1].value) # {}", false),
+    ] {
+        let situation = format!(r"\E i \in Server : {condition}");
+        session.write("never.tla", &format!("Never == ~({situation})"));
+        for line in [
+            format!("check {TINY} --commands 1 --invariant never.tla"),
+            format!("show --model {TINY} --commands 1 --until '{situation}'"),
+        ] {
+            let report = session.run(&line).stdout;
+            assert!(report.contains("not seen"), "{line}: {report}");
+            assert_eq!(report.contains("retried"), names_retries, "{line}: {report}");
+        }
+    }
+}
+
+/// The warning about logs is calculated from the bounds, and that about terms is noted on the side.
+/// The search itself judges them.
 #[test]
 fn no_run_reaches_a_bound_that_is_called_unusable() {
     let mut session = Session::new("warnings_judged");

@@ -50,6 +50,10 @@ impl Steps {
 
     /// Returns whether the actions of a step of the server at a place meet all assumptions.
     pub(super) fn meets_assumptions(&self, place: usize, step: &AtomicStep) -> bool {
+        if !self.scope.meets_term_step(step) {
+            return false;
+        }
+
         let performed = step.performed.iter().map(|done| (&done.before, &done.action));
         let failed = step.failed.iter().map(|(before, action)| (before, action));
         performed.chain(failed).all(|(before, action): (&Cluster, &Action)| {

@@ -4,9 +4,12 @@
 //! such a fact only while it tests it against the core.** After a contradiction, its result counts
 //! for nothing, and the check searches again without that reduction.
 //!
-//! The tests are in `quorate_specification::assumptions`, `fast::step_tests` and
-//! `fast::dropped_messages`. `models/ASSUMPTIONS.md` lists the assumptions of all engines.
+//! The tests are in `quorate_specification::assumptions`, `fast::step_tests`,
+//! `fast::dropped_messages` and `term_bound`. `models/ASSUMPTIONS.md` lists the assumptions of all
+//! engines.
 
+use crate::model::atomic_step::AtomicStep;
+use crate::model::term_bound::TermBound;
 use crate::{Bounds, Witness};
 use core::fmt;
 use quorate_specification::assumptions::SymmetryTest;
@@ -15,7 +18,7 @@ use std::sync::{Arc, OnceLock};
 /// The property that a model reports in the place of a contradicted assumption.
 pub(crate) const CONTRADICTED: &str = "AssumptionsOfTheSearch";
 
-/// A fact about the core on which a reduction rests.
+/// A fact about the core on which a reduction or a bound rests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Assumption {
@@ -25,10 +28,13 @@ pub enum Assumption {
     DeadFields,
     /// An outdated message that has no effect now never has one.
     DeadMessages,
+    /// No step raises a term by more than the [term step](crate::ModelCheck::term_step), which is
+    /// 1 in Raft. A search without this assumption has no bound on terms.
+    TermStep,
 }
 
 impl Assumption {
-    /// All assumptions.
+    /// The assumptions of all reductions. A search without them has the same runs.
     pub const ALL: &[Assumption] =
         &[Assumption::Symmetry, Assumption::DeadFields, Assumption::DeadMessages];
 
@@ -38,6 +44,7 @@ impl Assumption {
             Assumption::Symmetry => "symmetry",
             Assumption::DeadFields => "dead-fields",
             Assumption::DeadMessages => "dead-messages",
+            Assumption::TermStep => "term-step",
         }
     }
 }
@@ -52,12 +59,30 @@ pub struct Contradiction {
     pub why: String,
     /// The kinds of messages that a search must keep, as bits.
     pub(crate) messages: u8,
+    /// The term step that a search must allow, or 0 for another assumption.
+    pub(crate) term_step: u64,
 }
 
 impl Contradiction {
     pub(crate) fn new(assumption: Assumption, why: impl Into<String>) -> Contradiction {
         let messages = if assumption == Assumption::DeadMessages { u8::MAX } else { 0 };
-        Contradiction { assumption, why: why.into(), messages }
+        let term_step = if assumption == Assumption::TermStep { u64::MAX } else { 0 };
+        Contradiction { assumption, why: why.into(), messages, term_step }
+    }
+
+    /// Returns the [term step](crate::ModelCheck::term_step) that a new search needs, if the
+    /// assumed one was too small.
+    pub fn term_step(&self) -> Option<u64> {
+        (self.assumption == Assumption::TermStep).then_some(self.term_step)
+    }
+
+    /// Returns how a repeated search differs from the first one, in words.
+    #[doc(hidden)]
+    pub const fn fallback(&self) -> &'static str {
+        match self.assumption {
+            Assumption::TermStep => "with a higher bound on terms",
+            _ => "without a reduction",
+        }
     }
 }
 
@@ -79,6 +104,7 @@ pub(crate) struct Scope {
     pub(crate) has_dead_fields: bool,
     /// The kinds of messages that are never dropped, as bits.
     pub(crate) kept_messages: u8,
+    pub(crate) terms: TermBound,
     pub(crate) witnesses: Vec<Witness>,
     contradiction: Arc<OnceLock<Contradiction>>,
 }
@@ -92,16 +118,22 @@ impl Scope {
             symmetry: Some(Arc::new(SymmetryTest::new(&bounds.setup()))),
             has_dead_fields: true,
             kept_messages: 0,
+            terms: TermBound::new(bounds.max_term, 1),
             witnesses: Vec::new(),
             contradiction: Arc::default(),
         }
     }
 
+    /// Replaces the assumed term step of a new scope.
+    pub(crate) fn with_term_step(self, term_step: u64) -> Scope {
+        Scope { terms: TermBound::new(self.bounds.max_term, term_step), ..self }
+    }
+
     /// Returns the scope of a new search, which does not make a contradicted assumption.
     pub(crate) fn without(self, contradiction: &Contradiction) -> Scope {
-        let Contradiction { assumption, messages, .. } = *contradiction;
+        let Contradiction { assumption, messages, term_step, .. } = *contradiction;
         let keeps_symmetry = self.symmetry.is_some() && assumption != Assumption::Symmetry;
-        let fresh = Scope::new(self.bounds);
+        let fresh = Scope::new(self.bounds).with_term_step(self.terms.step().max(term_step));
         Scope {
             has_ordered_timers: self.has_ordered_timers,
             symmetry: fresh.symmetry.filter(|_| keeps_symmetry),
@@ -114,6 +146,13 @@ impl Scope {
     /// Records a contradiction, unless there is an earlier one.
     pub(crate) fn contradict(&self, contradiction: Contradiction) {
         self.contradiction.get_or_init(|| contradiction);
+    }
+
+    /// Returns whether a step meets the assumed term step, and records the contradiction if not.
+    pub(crate) fn meets_term_step(&self, step: &AtomicStep) -> bool {
+        let Some(contradiction) = self.terms.contradiction_in(step) else { return true };
+        self.contradict(contradiction);
+        false
     }
 
     /// Returns the contradiction that some test has found.

@@ -22,7 +22,8 @@ pub struct Bounds {
     pub voters: u8,
     /// The behaviour of the network.
     pub network: NetworkKind,
-    /// The greatest term.
+    /// The greatest term. For a core that skips terms, a check multiplies it by the
+    /// [term step](crate::ModelCheck::term_step), so that it covers all runs with this many terms.
     pub max_term: u64,
     /// The greatest length of a log. A server with a log of this length cannot win an election,
     /// because a leader appends a no-op.

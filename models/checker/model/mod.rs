@@ -3,7 +3,8 @@
 //! Begin with `plain`, which is the stateright model. `bounds` and `budget_use` make it finite, and
 //! `atomic_step` performs its steps. `assumptions` says what the reductions rely on, and `symmetry`
 //! is the thorough test of one of them. `recoveries` tests liveness. `periods` and `timed` add the
-//! order of timers. `explanation` finds the property that a path violates.
+//! order of timers. `explanation` finds the property that a path violates. `term_bound`
+//! keeps the bound on terms from hiding the runs of a core that skips terms.
 
 pub(crate) mod additions;
 pub(crate) mod assumptions;
@@ -21,6 +22,7 @@ pub(crate) mod start_hook;
 mod status;
 mod stopper;
 pub(crate) mod symmetry;
+pub(crate) mod term_bound;
 pub(crate) mod timed;
 mod witnesses;
 
@@ -33,4 +35,5 @@ pub use plain::{PlainModel, PlainState};
 pub use status::{Counts, SearchStatus};
 pub use stopper::{StopReason, Stopper};
 pub use symmetry::SYMMETRY;
+pub use term_bound::SeenTerms;
 pub use witnesses::Witness;

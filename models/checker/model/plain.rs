@@ -14,6 +14,7 @@ mod verdicts;
 
 pub(super) use verdicts::ContainsPlain;
 
+use crate::model::assumptions::{CONTRADICTED, Scope};
 use crate::model::atomic_step::AtomicStep;
 use crate::model::recoveries::RecoveryCheck;
 use crate::{Bounds, BudgetUse, SearchStatus};
@@ -88,9 +89,13 @@ pub struct PlainState {
 ///
 /// Such a search checks only safety. Unlike [`ModelCheck`](crate::ModelCheck), it does not check
 /// liveness, or that the bounds allow anything to happen: without an election, every property holds.
+/// A core that skips terms violates `AssumptionsOfTheSearch`, unless the model has its
+/// [term step](PlainModel::term_step).
 #[derive(Debug)]
 pub struct PlainModel {
     bounds: Bounds,
+    /// The bound on terms and its test. This model makes no other assumption of the scope.
+    scope: Scope,
     setup: Setup,
     /// The name that selects the properties, unless all are checked.
     selected: Option<String>,
@@ -105,9 +110,9 @@ pub struct PlainModel {
     /// The recovery tests, if the search includes them.
     recoveries: Option<RecoveryCheck>,
     status: SearchStatus,
-    /// For each of [`property_names`](crate::property_names), and then for the custom properties
-    /// and the goal, whether a violation was reported. It is empty for stateright's own users,
-    /// who may evaluate a property again.
+    /// For each of [`property_names`](crate::property_names), and then for the custom properties,
+    /// the assumptions and the goal, whether a violation was reported. It is empty for
+    /// stateright's own users, who may evaluate a property again.
     reported: Vec<AtomicBool>,
 }
 
@@ -129,7 +134,12 @@ impl PlainModel {
     ) -> Option<PlainState> {
         let parameters = &self.setup.parameters;
         let step = AtomicStep::perform(last.cluster.clone(), parameters, &self.bounds, action);
-        let AtomicStep { performed, failed } = step.ok()?;
+        let step = step.ok()?;
+        if !self.scope.meets_term_step(&step) {
+            // With a larger term step, this step may be within the bounds.
+            return Some(PlainState { violated: Some(CONTRADICTED), ..last.clone() });
+        }
+        let AtomicStep { performed, failed } = step;
 
         // The syncs and snapshots within a step are transitions too, and each is checked.
         let mut next = PlainState { violated: failed.map(|_| ASSERTIONS), ..last.clone() };
@@ -149,16 +159,17 @@ impl PlainModel {
         if let Some(last) = performed.into_iter().next_back() {
             next.cluster = last.after;
         }
+        next.cluster.servers.iter().for_each(|server| self.scope.terms.note(&server.state));
         Some(next)
     }
 
     /// Returns whether a cluster is within the bounds on elections, terms and logs.
     fn is_within_bounds(&self, cluster: &Cluster, budget_use: &BudgetUse) -> bool {
-        let Bounds { max_term, max_log, elections, .. } = self.bounds;
+        let Bounds { max_log, elections, .. } = self.bounds;
         let mut servers = cluster.servers.iter().map(|server| &server.state);
         budget_use.elections <= elections
             && servers.all(|state| {
-                state.current_term.0 <= max_term && state.log.last_index().0 <= max_log
+                self.scope.terms.allows(state.current_term) && state.log.last_index().0 <= max_log
             })
     }
 

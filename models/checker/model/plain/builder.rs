@@ -11,15 +11,28 @@ use quorate_specification::{ExtraCheck, Goal, properties};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-/// The names that a model can report besides the built-in ones: one for all custom properties, and
-/// one for its goal.
-const EXTRA_NAMES: usize = 2;
+/// The names that a model can report besides the built-in ones: one for all custom properties, one
+/// for a contradicted assumption, and one for its goal.
+const EXTRA_NAMES: usize = 3;
 
 impl PlainModel {
     /// Creates a model that checks all safety properties within these bounds.
     pub fn within(bounds: Bounds) -> PlainModel {
         let status = SearchStatus::new(Stopper::default());
         PlainModel { reported: Vec::new(), ..PlainModel::new(bounds, None, status) }
+    }
+
+    /// Sets the most by which a step may raise a term, like
+    /// [`ModelCheck::term_step`](crate::ModelCheck::term_step).
+    #[must_use]
+    pub fn term_step(self, term_step: u64) -> PlainModel {
+        PlainModel { scope: self.scope.with_term_step(term_step), ..self }
+    }
+
+    /// Gives a new model the scope of a check with the same bounds.
+    #[must_use]
+    pub(crate) fn in_scope(self, scope: &Scope) -> PlainModel {
+        PlainModel { scope: scope.clone(), ..self }
     }
 
     /// Creates a model that checks one property, the end-to-end properties, or all.
@@ -32,6 +45,7 @@ impl PlainModel {
         let checked = properties::PROPERTIES.iter().filter(|info| info.is_selected(property));
         PlainModel {
             bounds,
+            scope: Scope::new(bounds),
             status,
             setup: bounds.setup(),
             selected: property.map(str::to_owned),

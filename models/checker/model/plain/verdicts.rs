@@ -7,6 +7,7 @@
 use super::{PlainModel, PlainState};
 use crate::hashing::fingerprint;
 use crate::model::additions::Additions;
+use crate::model::assumptions::CONTRADICTED;
 use crate::model::recoveries::RecoveryCheck;
 use quorate_specification::properties::{self, Check, PropertyInfo};
 use quorate_specification::recovery::RECOVERABILITY;
@@ -72,6 +73,7 @@ impl PlainModel {
 
         all.extend(self.goal.map(|goal| property!(goal, misses_goal)));
         all.push(step_property!(ASSERTIONS));
+        all.push(step_property!(CONTRADICTED));
         if !self.custom.is_empty() {
             all.push(property!(CUSTOM, custom_holds));
         }
@@ -117,7 +119,7 @@ impl PlainModel {
             return true;
         }
 
-        let mut names = crate::property_names().chain([CUSTOM]).chain(self.goal);
+        let mut names = crate::property_names().chain([CUSTOM, CONTRADICTED]).chain(self.goal);
         let index = names.position(|known| known == name);
         let reported = index.and_then(|index| self.reported.get(index));
         reported.is_some_and(|reported| reported.swap(true, Ordering::Relaxed))

@@ -112,6 +112,10 @@ pub(crate) struct CheckArguments {
     /// if the core contradicts one
     #[arg(long, value_name = "ASSUMPTIONS", value_delimiter = ',', value_parser = one_of(Assumption::ALL.iter().map(|one| (one.name(), *one))))]
     pub(crate) without: Vec<Assumption>,
+    /// Allow terms up to N times --max-term, for a core whose elections raise a term by up to N. A
+    /// search in memory finds N by itself
+    #[arg(long, value_name = "N", value_parser = values::number::<u64>(1..=u64::MAX, 3))]
+    pub(crate) term_step: Option<u64>,
     /// Record the state count as the expected count for this model
     #[arg(long)]
     pub(crate) update_counts: bool,
@@ -177,6 +181,7 @@ impl CheckArguments {
             .property(self.property)
             .recovery(self.recovery)
             .ordered_timers(self.has_ordered_timers())
+            .term_step(self.term_step.unwrap_or(1))
             .validate(self.validate);
         let check = self.without.iter().copied().fold(check, ModelCheck::without);
         if !self.asks_for_convergence() {
@@ -354,8 +359,10 @@ impl CheckArguments {
                 &format!("{QUORATE} check small --validate"),
             );
         }
-        let has_other_states =
-            bounds != model.bounds || self.has_ordered_timers() || !self.without.is_empty();
+        let has_other_states = bounds != model.bounds
+            || self.has_ordered_timers()
+            || !self.without.is_empty()
+            || self.term_step.is_some();
         if self.update_counts && (self.property.is_some() || has_other_states) {
             let suggestion = format!("{QUORATE} check {} --update-counts", model.name);
             return refuse(

@@ -21,9 +21,7 @@ impl Finished<'_> {
     pub(super) fn assumptions(&self, width: usize) -> String {
         let ordered =
             self.arguments.has_ordered_timers().then(|| labelled("assumed", width, ORDERED_TIMERS));
-        let row =
-            |found| labelled("repeated", width, &format!("without a reduction, because {found}"));
-        ordered.into_iter().chain(self.outcome.contradictions.iter().map(row)).collect()
+        ordered.unwrap_or_default() + &repeated_rows(&self.outcome.contradictions, width)
     }
 
     /// Returns the contradicted assumptions as a list of objects.
@@ -33,15 +31,32 @@ impl Finished<'_> {
     }
 }
 
+/// Returns a line for each assumption because of which a search was repeated.
+pub(crate) fn repeated_rows(contradictions: &[Contradiction], width: usize) -> String {
+    let row = |found: &Contradiction| {
+        labelled("repeated", width, &format!("{}, because {found}", found.fallback()))
+    };
+    contradictions.iter().map(row).collect()
+}
+
 /// Returns the failure of a saved search, with the command that does not make the assumption.
 pub(super) fn failure(
     found: &Contradiction,
     arguments: &CheckArguments,
     line: &CommandLine,
 ) -> Failure {
-    let all: Vec<&str> =
-        arguments.without.iter().copied().chain([found.assumption]).map(Assumption::name).collect();
-    let next = line.with("--without", &all.join(","));
+    let mut next = match found.term_step() {
+        Some(term_step) => line.with("--term-step", &term_step.to_string()),
+        None => {
+            let all = arguments.without.iter().copied().chain([found.assumption]);
+            line.with("--without", &Vec::from_iter(all.map(Assumption::name)).join(","))
+        }
+    };
+
+    // The new search has other states, so it would refuse a checkpoint that this one has left.
+    if let Some(folder) = &arguments.checkpoint {
+        next = next.with("--checkpoint", &format!("{}-2", folder.components().as_path().display()));
+    }
     Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {found}; try {next}"))
 }
 

@@ -76,6 +76,7 @@ fn with_options(arguments: &CheckArguments, model: &Named, custom: &Properties) 
         text.push_str(&format!(" --property {property}"));
     }
     text.extend(arguments.without.iter().map(|one| format!(" --without {}", one.name())));
+    text.extend(arguments.term_step.map(|step| format!(" --term-step {step}")));
     for (flag, is_given) in [
         (" --plain", arguments.mode(model) == Mode::Plain),
         (" --recovery no", !arguments.recovery),

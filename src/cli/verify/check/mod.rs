@@ -1,7 +1,7 @@
 //! `quorate check`: explores a model exhaustively.
 
 pub(crate) mod arguments;
-mod assumptions;
+pub(crate) mod assumptions;
 mod checkpoint;
 mod counts;
 mod covering;

@@ -4,12 +4,14 @@
 //! Raft, but holds in a model with one term. So the report names the well-known situations that
 //! occurred in no run. It derives them from the goals that the search has reached, because bounds
 //! that seem to allow a situation may still be too small for it. The features that the bounds
-//! switch off follow. The names are short, so that all of them fit into two lines.
+//! switch off follow. The names are short, so that all of them fit into two lines. No model
+//! retries a command, which the report adds for the formulas that could tell the difference.
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::finished::Finished;
 use quorate_cluster::NetworkKind;
 use quorate_models::{BOUNDS, Bounds, Report};
+use quorate_specification::custom::Properties;
 
 /// The situations that a learner of Raft knows, each with the goals of which any one shows it.
 const SITUATIONS: [(&str, &[&str]); 8] = [
@@ -54,10 +56,21 @@ fn has_reached_any(report: &Report, goals: &[&str]) -> bool {
     goals.iter().any(|goal| report.reached.contains(goal))
 }
 
+/// Returns whether a formula could notice that a client has retried a command. In all searches,
+/// each proposal has a new command.
+pub(crate) fn depends_on_retries(custom: &Properties) -> bool {
+    custom.formulas().any(|defined| defined.formula().compares_values())
+}
+
 /// Returns the situations that occurred in no run of a search, and the features that were off.
-pub(crate) fn unseen_situations(report: &Report, bounds: &Bounds) -> Vec<&'static str> {
+pub(crate) fn unseen_situations(
+    report: &Report,
+    bounds: &Bounds,
+    custom: &Properties,
+) -> Vec<&'static str> {
+    let retries = depends_on_retries(custom).then_some("retried commands");
     let unseen = SITUATIONS.iter().filter(|(_, goals)| !has_reached_any(report, goals));
-    unseen.map(|(words, _)| *words).chain(features_off(bounds)).collect()
+    unseen.map(|(words, _)| *words).chain(features_off(bounds)).chain(retries).collect()
 }
 
 impl Finished<'_> {

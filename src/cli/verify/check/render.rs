@@ -249,7 +249,7 @@ impl Finished<'_> {
 
     /// Names the well-known situations about which a complete search says nothing.
     fn not_seen(&self) -> String {
-        let situations = unseen_situations(&self.outcome.report, &self.bounds());
+        let situations = unseen_situations(&self.outcome.report, &self.bounds(), self.custom);
         match self.outcome.report.verdict {
             Verdict::Exhausted | Verdict::CountChanged(_) if !situations.is_empty() => {
                 line("not seen", &situations.join(", "))

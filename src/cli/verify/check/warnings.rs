@@ -7,7 +7,7 @@ use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::count;
 use crate::cli::verify::check::finished::Finished;
 use quorate_cluster::ActionKind;
-use quorate_models::{BOUNDS, Bounds, NAMED, Report, Verdict};
+use quorate_models::{BOUNDS, Bounds, Contradiction, NAMED, Verdict};
 use quorate_specification::properties::END_TO_END;
 use quorate_specification::{Subject, subject_of};
 
@@ -29,10 +29,9 @@ impl Finished<'_> {
         }
 
         // Options that only repeat the bounds of the model leave it a named one.
-        let bounds = self.bounds();
         if self.arguments.changes.apply(self.model.bounds) != self.model.bounds {
             let given = BOUNDS.iter().filter(|bound| self.arguments.changes.has(bound.flag));
-            warnings.extend(given.filter_map(|bound| why_unusable(bound.flag, &bounds, report)));
+            warnings.extend(given.filter_map(|bound| self.why_unusable(bound.flag)));
         }
         warnings
     }
@@ -75,56 +74,78 @@ fn smallest_model_with(subject: Subject) -> Option<&'static str> {
         .map(|model| model.name)
 }
 
-/// Returns why no run can use up the bound with this flag, if that is certain.
-fn why_unusable(flag: &str, bounds: &Bounds, report: &Report) -> Option<String> {
-    let terms = greatest_term(bounds);
-    // The log of each leader also has its no-op.
-    let room = terms * (bounds.max_log - 1);
-    // A joint change takes two entries.
-    let entries = terms + bounds.commands + 2 * bounds.changes;
-    let never = |kind: ActionKind| report.fired[kind as usize] == 0;
-    let counted = |number: u64, noun| count(number as usize, noun);
+impl Finished<'_> {
+    /// Returns why no run can use up the bound with this flag, if that is certain.
+    fn why_unusable(&self, flag: &str) -> Option<String> {
+        let bounds = &self.bounds();
+        let report = &self.outcome.report;
+        let terms = most_terms(bounds, self.term_step());
+        // The log of each leader also has its no-op.
+        let room = terms.saturating_mul(bounds.max_log - 1);
+        // A joint change takes two entries.
+        let entries = terms.saturating_add(bounds.commands + 2 * bounds.changes);
+        let never = |kind: ActionKind| report.fired[kind as usize] == 0;
+        let counted = |number: u64, noun| count(number as usize, noun);
 
-    Some(match flag {
-        "voters" if bounds.voters > bounds.servers => {
-            format!("there are only {}", counted(bounds.servers.into(), "server"))
+        Some(match flag {
+            "voters" if bounds.voters > bounds.servers => {
+                format!("there are only {}", counted(bounds.servers.into(), "server"))
+            }
+            "max-term" if bounds.max_term > self.greatest_term() => {
+                format!("the elections reach only term {}", self.greatest_term())
+            }
+            "max-log" if bounds.max_log > entries => format!("no log grows beyond index {entries}"),
+            "commands" if bounds.commands > room => {
+                format!("the logs have room for only {}", counted(room, "command"))
+            }
+            "changes" if bounds.changes > 0 && bounds.servers == 1 => {
+                "there is no other server to add".to_owned()
+            }
+            "changes" if bounds.changes > room => {
+                format!("the logs have room for only {}", counted(room, "change"))
+            }
+            "requested-changes" if bounds.changes == 0 => "no change is requested".to_owned(),
+            "transfers"
+                if bounds.transfers > 0 && !Subject::SECOND_LEADER.is_met(&report.reached) =>
+            {
+                "no transfer led to a second leader".to_owned()
+            }
+            "duplicates" if bounds.duplicates > 0 && never(ActionKind::Deliver) => {
+                "there is no message to duplicate".to_owned()
+            }
+            "heartbeats" if bounds.heartbeats > 0 && never(ActionKind::Deliver) => {
+                "there is no follower for a heartbeat".to_owned()
+            }
+            _ => return None,
+        })
+    }
+
+    /// Returns a term that no server exceeds: the greatest one that the search has seen, if it is known.
+    fn greatest_term(&self) -> u64 {
+        let term_step = self.term_step();
+        match self.outcome.terms {
+            Some(seen) => seen.greatest,
+            None => most_terms(&self.bounds(), term_step).saturating_mul(term_step),
         }
-        "max-term" if bounds.max_term > terms => {
-            format!("the elections reach only term {terms}")
-        }
-        "max-log" if bounds.max_log > entries => format!("no log grows beyond index {entries}"),
-        "commands" if bounds.commands > room => {
-            format!("the logs have room for only {}", counted(room, "command"))
-        }
-        "changes" if bounds.changes > 0 && bounds.servers == 1 => {
-            "there is no other server to add".to_owned()
-        }
-        "changes" if bounds.changes > room => {
-            format!("the logs have room for only {}", counted(room, "change"))
-        }
-        "requested-changes" if bounds.changes == 0 => "no change is requested".to_owned(),
-        "transfers" if bounds.transfers > 0 && !Subject::SECOND_LEADER.is_met(&report.reached) => {
-            "no transfer led to a second leader".to_owned()
-        }
-        "duplicates" if bounds.duplicates > 0 && never(ActionKind::Deliver) => {
-            "there is no message to duplicate".to_owned()
-        }
-        "heartbeats" if bounds.heartbeats > 0 && never(ActionKind::Deliver) => {
-            "there is no follower for a heartbeat".to_owned()
-        }
-        _ => return None,
-    })
+    }
+
+    /// Returns the most by which a step of the search has raised a term.
+    fn term_step(&self) -> u64 {
+        let found = self.outcome.contradictions.iter().find_map(Contradiction::term_step);
+        found.or(self.arguments.term_step).unwrap_or(1)
+    }
 }
 
-/// Returns a term that no server exceeds within the bounds.
-fn greatest_term(bounds: &Bounds) -> u64 {
+/// Returns a number of terms that no run exceeds within the bounds.
+fn most_terms(bounds: &Bounds, term_step: u64) -> u64 {
+    let allowed = bounds.max_term.saturating_mul(term_step);
     // A request for a pre-vote can make its receiver stand, without an election of the budget.
     if bounds.pre_vote {
-        return bounds.max_term;
+        return allowed;
     }
     // A transfer starts an election, and so does a leader that removes itself.
     let elections = bounds.elections.saturating_add(bounds.transfers + bounds.changes);
-    bounds.max_term.min(elections)
+    allowed.min(elections)
 }
 
 #[test]

@@ -7,7 +7,8 @@ use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
 use crate::cli::verify::{end_to_end, memory};
 use quorate_models::{
-    CheckError, CheckOutcome, Counterexample, Engine, Limits, Mode, ModelCheck, Named, Verdict,
+    CheckError, CheckOutcome, Contradiction, Counterexample, Engine, Limits, Mode, ModelCheck,
+    Named, Verdict,
 };
 use quorate_specification::Violation;
 use quorate_specification::custom::EVALUATION;
@@ -101,7 +102,8 @@ pub(super) fn run_within(
 
 /// Converts the outcome of a search that `command` repeats.
 fn outcome(checked: CheckOutcome, command: &str) -> Outcome {
-    let row = |found| format!("searched again without a reduction, because {found}\n");
+    let row =
+        |found: &Contradiction| format!("searched again {}, because {found}\n", found.fallback());
     let repeated: String = checked.contradictions.iter().map(row).collect();
     let outcome = verdict(checked, command);
     Outcome { details: repeated + &outcome.details, ..outcome }

@@ -7,11 +7,15 @@ use crate::cli::shell::text::{count, grouped, seconds};
 use crate::cli::verify::simulate::minimise::TIME_LIMIT;
 use quorate_models::simulation::minimise::minimise;
 use quorate_models::simulation::{Checks, Failure, Faults, Plan, Settings, simulate_with_settings};
-use quorate_models::{Report, StopReason};
+use quorate_models::{CheckOutcome, StopReason};
 use std::time::Instant;
 
 /// The clusters of the runs, for the report.
 pub(super) const CLUSTERS: &str = "of 3 and 5 servers, with all faults and membership changes";
+
+/// The same for a question about retries, which "all faults" would seem to include.
+pub(super) const CLUSTERS_WITHOUT_RETRIES: &str =
+    "of 3 and 5 servers, with faults and membership changes, but no retried commands";
 
 /// A kind of random run.
 struct Stage {
@@ -34,7 +38,7 @@ const RUNS_PER_STAGE: u64 = 200;
 const ACTIONS_PER_RUN: u64 = 1_000;
 
 /// Continues after the searches of models, which have ended without the situation.
-pub(super) fn search(question: &Question<'_>, searched: Vec<(Space, Report)>) -> Answer {
+pub(super) fn search(question: &Question<'_>, searched: Vec<(Space, CheckOutcome)>) -> Answer {
     note("these models have no such run; trying random runs");
     let formulas = question.formulas();
     let mut runs = 0;

@@ -6,7 +6,7 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::verify::memory;
-use quorate_models::{Engine, Limits, ModelCheck, Report, StopReason, Verdict};
+use quorate_models::{CheckOutcome, Engine, Limits, ModelCheck, StopReason, Verdict};
 use quorate_specification::Goal;
 
 /// The states that are searched breadth first. That finds a near target soonest, where the covering
@@ -25,18 +25,19 @@ pub(super) fn search(question: &Question<'_>, space: Space) -> Result<Answer, Fa
     let may_cover = !is_certain && check(question, &space, None).why_not_covering().is_none();
 
     let nearest = check(question, &space, may_cover.then_some(NEAREST_STATES));
-    let mut report = run(question, nearest.engine(Engine::BreadthFirst))?;
-    let mut effort = format!("{} states", grouped(report.counts.distinct));
-    if let Verdict::Incomplete(StopReason::States(_)) = report.verdict {
-        report = run(question, check(question, &space, None).engine(Engine::Covering))?;
-        effort += &format!(", or in {} of the covering search", grouped(report.counts.distinct));
+    let mut outcome = run(question, nearest.engine(Engine::BreadthFirst))?;
+    let mut effort = format!("{} states", grouped(outcome.report.counts.distinct));
+    if let Verdict::Incomplete(StopReason::States(_)) = outcome.report.verdict {
+        outcome = run(question, check(question, &space, None).engine(Engine::Covering))?;
+        effort +=
+            &format!(", or in {} of the covering search", grouped(outcome.report.counts.distinct));
     }
 
-    Ok(match report.verdict {
+    Ok(match outcome.report.verdict {
         Verdict::Violated(run) => Answer::Found { run, origin: Origin::Model(Box::new(space)) },
         Verdict::Incomplete(reason) => Answer::Incomplete { reason, effort },
         Verdict::Exhausted => {
-            Answer::Unreachable { searched: vec![(space, report)], random_runs: None }
+            Answer::Unreachable { searched: vec![(space, outcome)], random_runs: None }
         }
         Verdict::Vacuous | Verdict::CountChanged(_) => {
             unreachable!("the check requires no goal and no count")
@@ -59,7 +60,7 @@ fn check(question: &Question<'_>, space: &Space, states: Option<u64>) -> ModelCh
 }
 
 /// Runs a check, and shows its progress.
-fn run(question: &Question<'_>, check: ModelCheck) -> Result<Report, Failure> {
+fn run(question: &Question<'_>, check: ModelCheck) -> Result<CheckOutcome, Failure> {
     let mut progress_line = ProgressLine::new();
     let result = check.run(&mut |progress| {
         let elapsed = question.begun.elapsed();
@@ -71,5 +72,5 @@ fn run(question: &Question<'_>, check: ModelCheck) -> Result<Report, Failure> {
         });
     });
     progress_line.end();
-    result.map(|outcome| outcome.report).map_err(|error| Failure::new(Exit::Incomplete, error))
+    result.map_err(|error| Failure::new(Exit::Incomplete, error))
 }

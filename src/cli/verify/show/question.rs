@@ -5,7 +5,7 @@ use super::space::Space;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::terminal::note;
 use quorate_explorer::Target;
-use quorate_models::{Counterexample, Report, Step, StopReason, Stopper};
+use quorate_models::{CheckOutcome, Counterexample, Step, StopReason, Stopper};
 use quorate_specification::custom::Properties;
 use quorate_specification::{Violation, steps_of};
 use std::time::Instant;
@@ -25,7 +25,7 @@ pub(super) enum Answer {
     /// A run that ends with the target, or with a violation that the search met first.
     Found { run: Box<Counterexample>, origin: Origin },
     /// No state within these bounds has the target. Neither has any of the random runs, if they ran.
-    Unreachable { searched: Vec<(Space, Report)>, random_runs: Option<u64> },
+    Unreachable { searched: Vec<(Space, CheckOutcome)>, random_runs: Option<u64> },
     /// The search has stopped. `effort` says what it has looked at, such as "3,000 states".
     Incomplete { reason: StopReason, effort: String },
 }

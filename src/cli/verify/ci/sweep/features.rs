@@ -7,7 +7,7 @@
 //! next edit has another.
 
 use quorate_cluster::{Action, Changes, Snapshots, State, SyncGranularity};
-use quorate_core::{CommitNotice, Index, Term};
+use quorate_core::{CommitNotice, Index};
 use quorate_models::{ANY, Bounds};
 use quorate_specification::Transition;
 
@@ -32,6 +32,8 @@ pub(super) enum Evidence {
     Goal(&'static str),
     /// A step has passed this test, which reads only the acting server.
     Step(fn(&Transition<'_>) -> bool),
+    /// A run has this many terms, and a leader in the last. Their numbers need not be consecutive.
+    Terms(u64),
 }
 
 /// A group of features that exclude each other.
@@ -171,7 +173,7 @@ pub(super) const FEATURES: &[Feature] = &[
             bounds.max_term += 1;
             bounds.max_log += 1;
         },
-        evidence: Evidence::Step(leads_third_term),
+        evidence: Evidence::Terms(3),
         family: None,
         min_voters: 1,
         growth: 15.0,
@@ -251,11 +253,6 @@ fn previous_change(step: &Transition<'_>) -> Option<Index> {
     let previous = before.log.last_membership_index();
     let is_request = matches!(step.action, Action::Change { .. });
     (is_request && after.log.last_membership_index() > previous).then_some(previous)
-}
-
-fn leads_third_term(step: &Transition<'_>) -> bool {
-    acting_server(step)
-        .is_some_and(|(_, after)| after.role.is_leader() && after.current_term >= Term(3))
 }
 
 fn sends_heartbeat(step: &Transition<'_>) -> bool {

@@ -29,9 +29,11 @@ pub(super) fn search(model: &Model, state_limit: u64, context: &Context) -> Sear
 
     let mut goals = Vec::new();
     let mut witnesses = Vec::new();
+    let mut term_counts = Vec::new();
     for &(name, evidence) in &model.required {
         match evidence {
             Evidence::Goal(goal) => goals.push((name, goal)),
+            Evidence::Terms(count) => term_counts.push((name, count)),
             Evidence::Step(is_wanted) => {
                 let witness = Witness::new(is_wanted);
                 check = check.witness(witness.clone());
@@ -40,8 +42,8 @@ pub(super) fn search(model: &Model, state_limit: u64, context: &Context) -> Sear
         }
     }
 
-    let report = match run_within(check, Some(state_limit), context) {
-        Ok(checked) => checked.report,
+    let (report, terms) = match run_within(check, Some(state_limit), context) {
+        Ok(checked) => (checked.report, checked.terms),
         Err(error) => {
             let outcome = Outcome::incomplete(0, error.to_string());
             return Searched { outcome, needs_more_states: false };
@@ -65,8 +67,10 @@ pub(super) fn search(model: &Model, state_limit: u64, context: &Context) -> Sear
         Verdict::Exhausted | Verdict::Vacuous => {
             goals.retain(|(_, goal)| !report.reached.contains(goal));
             witnesses.retain(|(_, witness)| !witness.has_seen());
+            term_counts.retain(|(_, count)| terms.is_none_or(|seen| seen.until_leader < *count));
             let mut missing = Vec::from_iter(goals.iter().map(|(name, _)| *name));
             missing.extend(witnesses.iter().map(|(name, _)| *name));
+            missing.extend(term_counts.iter().map(|(name, _)| *name));
             Outcome::ended("EXHAUSTED", states, &missing, Kind::Incomplete)
         }
         Verdict::CountChanged(_) => unreachable!("an end-to-end check compares no counts"),

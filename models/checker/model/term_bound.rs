@@ -1,0 +1,116 @@
+//! The bound on terms, for a core that may skip terms.
+//!
+//! In Raft, each election enters the next term, so the number of a term also counts the terms of
+//! its run. A variant may skip terms, as Paxos does with the ballots of other servers. A bound on
+//! the number would then drop most runs with that many terms.
+//!
+//! **A search covers every run with at most `max_term` terms.** It assumes that no step raises a
+//! term by more than some *term step*, and allows the terms up to `max_term` times that step. It
+//! tests each step before the bounds drop it. By induction, the nth term of a run is then at most n
+//! times the term step. If a step is larger, the check searches again with that one.
+
+use crate::model::assumptions::{Assumption, Contradiction};
+use crate::model::atomic_step::{AtomicStep, PerformedAction};
+use quorate_cluster::{Action, State};
+use quorate_core::Term;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// The terms that a search allows, and those that it has seen. Clones share the latter.
+#[derive(Clone, Debug)]
+pub(crate) struct TermBound {
+    /// The number of terms of the runs that the search must cover.
+    terms: u64,
+    /// The most by which a step is assumed to raise a term.
+    step: u64,
+    greatest_entered: Arc<AtomicU64>,
+    greatest_led: Arc<AtomicU64>,
+}
+
+/// The terms that a search has seen.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct SeenTerms {
+    /// The greatest term of any server.
+    pub greatest: u64,
+    /// Some run has at least this many terms, and a leader in the last of them.
+    pub until_leader: u64,
+}
+
+impl TermBound {
+    pub(crate) fn new(terms: u64, step: u64) -> TermBound {
+        TermBound { terms, step, greatest_entered: Arc::default(), greatest_led: Arc::default() }
+    }
+
+    /// Returns the term step that the search assumes.
+    pub(crate) const fn step(&self) -> u64 {
+        self.step
+    }
+
+    /// Returns whether a term is within the bound.
+    pub(crate) const fn allows(&self, term: Term) -> bool {
+        term.0 <= self.terms.saturating_mul(self.step)
+    }
+
+    /// Returns the contradiction, if a step raises a term by more than the assumed term step.
+    pub(crate) fn contradiction_in(&self, step: &AtomicStep) -> Option<Contradiction> {
+        step.performed.iter().find_map(|performed| {
+            let (known, new) = known_and_new_term(performed)?;
+            let term_step = new.0.saturating_sub(known.0);
+            (term_step > self.step).then(|| self.contradiction(&performed.action, known, new))
+        })
+    }
+
+    #[cold]
+    fn contradiction(&self, action: &Action, Term(known): Term, Term(new): Term) -> Contradiction {
+        let term_step = new - known;
+        let why = format!(
+            "the step `{action}` goes from term {known} to term {new}, so the bound on terms must \
+             be {} instead of {}",
+            self.terms.saturating_mul(term_step),
+            self.terms.saturating_mul(self.step),
+        );
+        Contradiction { term_step, ..Contradiction::new(Assumption::TermStep, why) }
+    }
+
+    /// Notes the term of a server in a state within all bounds.
+    pub(crate) fn note(&self, server: &State) {
+        let raise = |greatest: &AtomicU64| {
+            // Most calls only read, so that the threads do not contend for the cache line.
+            if server.current_term.0 > greatest.load(Ordering::Relaxed) {
+                greatest.fetch_max(server.current_term.0, Ordering::Relaxed);
+            }
+        };
+
+        raise(&self.greatest_entered);
+        if server.role.is_leader() {
+            raise(&self.greatest_led);
+        }
+    }
+
+    /// Returns the terms that this process has noted.
+    pub(crate) fn seen(&self) -> SeenTerms {
+        SeenTerms {
+            greatest: self.greatest_entered.load(Ordering::Relaxed),
+            until_leader: self.greatest_led.load(Ordering::Relaxed).div_ceil(self.step.max(1)),
+        }
+    }
+}
+
+/// Returns the greatest term that the acting server has or receives, and the greatest one that it
+/// enters or sends. A sent term counts because its receiver would take it as a known one.
+fn known_and_new_term(performed: &PerformedAction) -> Option<(Term, Term)> {
+    let server = performed.transition().acting()?;
+
+    let mut known = performed.before.server(server)?.state.current_term;
+    if let Action::Deliver(envelope) | Action::Duplicate(envelope) = &performed.action {
+        known = known.max(envelope.term);
+    }
+
+    let entered = performed.after.server(server)?.state.current_term;
+    let sent = performed.result.step.iter().flat_map(|step| &step.effects.send);
+    Some((known, sent.map(|envelope| envelope.term).fold(entered, Term::max)))
+}
+
+#[cfg(test)]
+mod tests;
