@@ -21,8 +21,9 @@ const MAX_STATES: u64 = 100_000;
 /// The result of the search.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Remark {
-    /// A check has found a violation of this rule, which the command `again` repeats.
-    Broken { rule: &'static str, why: String, again: String },
+    /// A check has found a violation of this rule, which the command `again` repeats. The
+    /// step of an inductive check begins in a generated state, which need not be reachable.
+    Broken { rule: &'static str, why: String, again: String, is_inductive: bool },
     /// None of the checks has found one.
     Unbroken { checks: usize, cut_short: usize },
 }
@@ -63,7 +64,13 @@ fn search(jobs: &[Job], budget: &Budget) -> Result<Remark, Box<Outcome>> {
 
         match outcome.property {
             Some(rule) if is_local(rule) || job.is_inductive() => {
-                return Ok(Remark::Broken { rule, why: outcome.why, again: outcome.again });
+                let is_inductive = job.is_inductive();
+                return Ok(Remark::Broken {
+                    rule,
+                    why: outcome.why,
+                    again: outcome.again,
+                    is_inductive,
+                });
             }
             Some(_) => return Err(Box::new(outcome)),
             // A changed count or a missed goal is to be expected after an edit.
@@ -100,7 +107,11 @@ impl Remark {
     pub(super) fn row(&self) -> String {
         let line = |text: String| labelled("own rules", 10, &text);
         match self {
-            Remark::Broken { rule, why, .. } => line(format!(
+            Remark::Broken { rule, why, is_inductive: true, .. } => line(format!(
+                "The proof's invariant does not cover the edit. From a generated state, which need \
+                 not be reachable, it breaks {rule}: {why}"
+            )),
+            Remark::Broken { rule, why, is_inductive: false, .. } => line(format!(
                 "The edit leaves the protocol that quorate proves, which is stricter than the \
                  thesis. That need not harm a client, but the edit needs an argument of its own. \
                  It breaks {rule}: {why}"
@@ -142,13 +153,29 @@ mod tests {
 
     #[test]
     fn a_broken_rule_outlasts_checks_that_find_nothing() {
-        let broken =
-            || Remark::Broken { rule: "Refinement", why: "guard".into(), again: "a".into() };
+        let broken = || Remark::Broken {
+            rule: "Refinement",
+            why: "guard".into(),
+            again: "a".into(),
+            is_inductive: true,
+        };
         let unbroken = || Remark::Unbroken { checks: 2, cut_short: 1 };
         assert_eq!(unbroken().and(broken()), broken());
         assert_eq!(broken().and(unbroken()), broken());
         assert_eq!(unbroken().and(unbroken()), Remark::Unbroken { checks: 4, cut_short: 2 });
         assert!(broken().row().ends_with("guard\n"), "{}", broken().row());
+    }
+
+    #[test]
+    fn only_a_real_run_shows_that_an_edit_leaves_the_protocol() {
+        for is_inductive in [false, true] {
+            let why = "guard".to_owned();
+            let remark =
+                Remark::Broken { rule: "Refinement", why, again: String::new(), is_inductive };
+            let row = remark.row();
+            assert_eq!(row.contains("From a generated state"), is_inductive, "{row}");
+            assert_eq!(row.contains("leaves the protocol"), !is_inductive, "{row}");
+        }
     }
 
     #[test]
