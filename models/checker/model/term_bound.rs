@@ -11,8 +11,8 @@
 
 use crate::model::assumptions::{Assumption, Contradiction};
 use crate::model::atomic_step::{AtomicStep, PerformedAction};
-use quorate_cluster::{Action, State};
-use quorate_core::Term;
+use quorate_cluster::{Action, Envelope, State};
+use quorate_core::{Message, Term};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -66,9 +66,8 @@ impl TermBound {
         let term_step = new - known;
         let why = format!(
             "the step `{action}` goes from term {known} to term {new}, so the bound on terms must \
-             be {} instead of {}",
+             be {}",
             self.terms.saturating_mul(term_step),
-            self.terms.saturating_mul(self.step),
         );
         Contradiction { term_step, ..Contradiction::new(Assumption::TermStep, why) }
     }
@@ -104,12 +103,24 @@ fn known_and_new_term(performed: &PerformedAction) -> Option<(Term, Term)> {
 
     let mut known = performed.before.server(server)?.state.current_term;
     if let Action::Deliver(envelope) | Action::Duplicate(envelope) = &performed.action {
-        known = known.max(envelope.term);
+        known = known.max(term_in(envelope));
     }
 
     let entered = performed.after.server(server)?.state.current_term;
     let sent = performed.result.step.iter().flat_map(|step| &step.effects.send);
-    Some((known, sent.map(|envelope| envelope.term).fold(entered, Term::max)))
+    Some((known, sent.map(term_in).fold(entered, Term::max)))
+}
+
+/// Returns the term that a message tells its receiver. If a new kind of message has a term in a
+/// field and is missing here, its receiver seems to skip terms, and searches only become larger.
+fn term_in(envelope: &Envelope) -> Term {
+    match envelope.message {
+        // These replies have the term of their request, and name that of their sender.
+        Message::StaleTerm { current } | Message::PreVoteGranted { current } => {
+            envelope.term.max(current)
+        }
+        _ => envelope.term,
+    }
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 use super::TermBound;
 use crate::model::atomic_step::AtomicStep;
 use crate::{Assumption, Bounds, CheckError, CheckOutcome, Engine, Mode, ModelCheck, Verdict};
-use quorate_cluster::{Action, Cluster};
+use quorate_cluster::{Action, Cluster, SyncGranularity};
 use quorate_core::Term;
 use quorate_search::on_disk::{Storage, Workers};
 use std::time::Duration;
@@ -37,8 +37,20 @@ fn every_engine_searches_again_with_a_larger_term_step() {
         let again = exhausted(too_small.term_step(0));
         let [found] = &again.contradictions[..] else { panic!("{again:?}") };
         assert_eq!((found.assumption, found.term_step()), (Assumption::TermStep, Some(1)));
-        assert!(found.why.ends_with("must be 2 instead of 0"), "{found}");
+        assert!(found.why.ends_with("must be 2"), "{found}");
         assert_eq!(again.report.counts.distinct, usual.report.counts.distinct);
+    }
+}
+
+#[test]
+fn learning_of_a_much_newer_term_skips_none() {
+    // A server in term 1 can hear of term 3 in a request, or in a reply that names that term.
+    for pre_vote in [false, true] {
+        let bounds = Bounds { max_term: 3, max_log: 1, elections: 4, pre_vote, ..TWO_TERMS };
+        let bounds = Bounds { sync: SyncGranularity::Immediate, ..bounds };
+        let outcome = exhausted(ModelCheck::new(bounds).engine(Engine::Covering).threads(1));
+        assert_eq!(outcome.contradictions, []);
+        assert_eq!(outcome.terms.expect("one process").greatest, 3);
     }
 }
 
