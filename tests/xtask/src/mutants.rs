@@ -179,6 +179,9 @@ fn try_judge_all(passed: &Passed) -> Result<Tally, String> {
                         if folder == EDITS {
                             judge.shows_violation(&patch.check.join(" "))?;
                         }
+                        if patch.name == edits::SKIPS_TERMS {
+                            judge.covers_skipped_terms()?;
+                        }
                         judge.refutes()
                     });
                     tally_of(&part, time.map(|time| times.push((time, patch.name.as_str()))))

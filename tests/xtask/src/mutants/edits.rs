@@ -14,6 +14,9 @@ use std::time::{Duration, Instant};
 /// The edit that CI judges. Two servers refute it, so it needs no optimised build.
 pub(super) const SAMPLE: &str = "read_at_once_with_one_voter";
 
+/// The edit whose elections skip terms.
+pub(super) const SKIPS_TERMS: &str = "owned_by_rank";
+
 /// The search whose time is the unit.
 const UNIT: &str = "check standard --search covering --threads 1";
 
@@ -90,6 +93,31 @@ impl Judge<'_> {
     /// Requires that the budget ends without a violation.
     pub(super) fn finds_nothing(&self, unit: Duration) -> Result<(), String> {
         self.run(&format!("{JUDGE} --budget {}ms", (unit * SAFE_UNITS).as_millis()), 2).map(drop)
+    }
+
+    /// Requires that the bound on terms hides no run of [`SKIPS_TERMS`], in any command.
+    pub(super) fn covers_skipped_terms(&self) -> Result<(), String> {
+        // The model has two terms, and so does this violation. Their numbers are 1 and 3.
+        self.shows_violation(
+            "check elections --sync at-once --changes 1 --elections 3 --max-log 3 \
+             --property end-to-end --search covering",
+        )?;
+
+        let model = "small --servers 2 --crashes 0 --commands 0 --sync at-once";
+        let check = format!("check {model} --property end-to-end");
+        for (arguments, exit_code) in [
+            (check.clone(), 0),
+            (format!("{check} --plain"), 0),
+            (format!("show read_served --model {model}"), 1),
+        ] {
+            if !self.run(&arguments, exit_code)?.contains("with a higher bound on terms") {
+                return Err(format!("`{arguments}` does not raise the bound on terms"));
+            }
+        }
+
+        let saved = format!("{check} --search disk --without symmetry");
+        self.run(&saved, 2)?;
+        self.run(&format!("{saved} --term-step 2"), 0).map(drop)
     }
 
     /// Requires that the checks which do not know the example of a new message are incomplete, and
