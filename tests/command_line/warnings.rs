@@ -96,11 +96,12 @@ fn a_formula_that_compares_commands_is_told_that_none_was_retried() {
     ] {
         let situation = format!(r"\E i \in Server : {condition}");
         session.write("never.tla", &format!("Never == ~({situation})"));
-        for line in [
-            format!("check {TINY} --commands 1 --invariant never.tla"),
-            format!("show --model {TINY} --commands 1 --until '{situation}'"),
+        for (line, formula) in [
+            (format!("check {TINY} --commands 1 --invariant"), "never.tla"),
+            (format!("show --model {TINY} --commands 1 --until"), &situation),
         ] {
-            let report = session.run(&line).stdout;
+            let words = Vec::from_iter(line.split(' ').chain([formula]));
+            let report = session.run_with(&words).stdout;
             assert!(report.contains("not seen"), "{line}: {report}");
             assert_eq!(report.contains("retried"), names_retries, "{line}: {report}");
         }
