@@ -117,8 +117,13 @@ fn reports_list_vacuous_implications() {
         let report: Value = serde_json::from_str(&run.stdout).expect("one JSON object");
         let vacuous = json!([{ "property": "Late", "file": null, "line": 2, "column": 49 }]);
         let names = ["own.CommitMonotonic", "Late"];
-        let expected = json!({ "properties": names, "vacuous": vacuous, "unchecked": {}, "remarks": [], "warnings": [] });
-        assert_eq!((run.code, &report["invariant"]), (Some(0), &expected), "{line}");
+        let invariant = &report["invariant"];
+        assert_eq!((&invariant["properties"], &invariant["vacuous"]), (&json!(names), &vacuous));
+
+        // A simulation claims nothing about the runs that it has not tried.
+        let is_search = line.starts_with("check");
+        assert_eq!(invariant["unchecked"]["Late"].is_string(), is_search, "{line}");
+        assert_eq!(run.code, Some(if is_search { 2 } else { 0 }), "{line}");
     }
 }
 

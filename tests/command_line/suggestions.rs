@@ -13,10 +13,10 @@ fn suggestions_respect_the_other_options() {
     session.write("mixed.tla", MIXED);
     let wiped = "small --elections 2 --wipes 1 --crashes 0 --commands 0 --sync at-once";
     for (arguments, expected) in [
-        ("small --elections 0 --crashes any --search covering", "check single"),
-        ("small --elections 0 --crashes 63 --search covering", "check single"),
-        ("small --elections 0 --crashes 254 --validate", "check single"),
-        ("small --elections 0 --crashes 2", "--crashes 3"),
+        ("small --servers 1 --commands 0 --crashes any --search covering", "check single"),
+        ("small --servers 1 --commands 0 --crashes 63 --search covering", "check single"),
+        ("small --servers 1 --commands 0 --crashes 254 --validate", "check single"),
+        ("small --servers 1 --commands 0 --crashes 2", "--crashes 3"),
         (
             "pre-vote --servers 1 --crashes any --invariant mixed.tla --property Fine",
             "--property Fine",

@@ -85,7 +85,7 @@ fn continue_gives_each_property_a_verdict() {
     let own = ["VIOLATED Never: after 0 steps", "VIOLATED NoCommit: ", "EXHAUSTED Fine"];
     for (options, built_in) in [
         ("", &["EXHAUSTED built-in properties"][..]),
-        ("--wipes 1", &["VIOLATED TermMonotonic", "EXHAUSTED ElectionSafety"]),
+        ("--wipes 1", &["VIOLATED TermMonotonic", "EXHAUSTED LogTerms", "INCOMPLETE VoteOnce"]),
     ] {
         let run =
             session.run(&format!("check small --servers 1 --invariant a.tla --continue {options}"));

@@ -1124,7 +1124,7 @@ check_each_property() {
         esac
         run "${tiny_check[@]}" "${needed[@]}" --property "$name"
         # A refused command line would record nothing about the property.
-        grep -q ^EXHAUSTED "$work/output"
+        grep -qE '^(EXHAUSTED|INCOMPLETE)' "$work/output"
     done
 }
 
@@ -1188,9 +1188,10 @@ record_reports() (
         report check pair --state-limit 1 --threads 1 | grep -vF '[]'
         report check quorum-without-leader
         report "${tiny_check[@]}" --property ReadNeverStale --threads 1
+        report check small --servers 1 --crashes 0 --commands 3 --max-log 2 --threads 1
         report "${unsafe_check[@]}" --threads 1
         report "${tiny_check[@]}" --convergence --message-order any --threads 1
-        report "${tiny_check[@]}" --convergence --pre-vote no --threads 1
+        report "${tiny_check[@]}" --convergence --threads 1
         report "${tiny_check[@]}" "${mapped[@]}" --threads 1
         report "${tiny_check[@]}" --reads 1 --leader-timeouts ordered --property RequestsKept \
             --without symmetry,dead-fields,dead-messages --threads 1

@@ -23,7 +23,7 @@ fn report(directory: &Path, arguments: &str, code: i32) -> Value {
 
 /// Writes a file with a vacuous implication, and adds it to some arguments.
 fn with_vacuous_invariant(directory: &Path, arguments: &str) -> String {
-    fs::write(directory.join("mine.tla"), "P == FALSE => TRUE").expect("a folder");
+    fs::write(directory.join("mine.tla"), r"P == TRUE /\ (FALSE => TRUE)").expect("a folder");
     format!("{arguments} --invariant mine.tla")
 }
 
