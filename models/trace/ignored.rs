@@ -63,9 +63,11 @@ fn is_json(text: &str) -> bool {
     matches!(text, "true" | "false") || may_be && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
-/// Returns the text by which copies are compared. The order of servers in a list means nothing.
+/// Returns the text by which copies are compared. The order of servers in a list means nothing, and
+/// neither does the form of a blank field, such as `""` or `null`.
 fn comparable(name: &str, content: &Field<'_>) -> String {
     match content {
+        _ if content.is_blank() => Value::Null.to_string(),
         Field::Other(value) if name == "configuration" => {
             let mut value = Value::clone(value);
             let fields = value.as_object_mut().into_iter().flat_map(|object| object.values_mut());

@@ -398,6 +398,18 @@ fn a_history_without_an_observation_is_vacuous() {
 }
 
 #[test]
+fn times_on_invocations_alone_may_have_jitter() {
+    let mut session = Session::new("history_jitter");
+    let history = "{:process 0, :type :invoke, :f :write, :value 1, :time 101}
+        {:process 1, :type :invoke, :f :read, :value nil, :time 100}
+        {:process 0, :type :ok, :f :write, :value 1}
+        {:process 1, :type :ok, :f :read, :value 1}";
+    session.write("history", history);
+    let run = session.run("history history");
+    assert_eq!(run.code, Some(0), "{}", run.stderr);
+}
+
+#[test]
 fn times_that_go_back_must_give_the_same_verdict() {
     let mut session = Session::new("history_times");
     let read_first = "read nil ok nil; write 1 ok 1";

@@ -46,6 +46,15 @@ fn only_an_unusable_bound_warns() {
 }
 
 #[test]
+fn only_a_formula_about_single_states_warns_that_no_leader_was_elected() {
+    let mut session = Session::new("warnings_leader");
+    session.write("a.tla", "Now == TRUE\nLater == <>[](\\E i \\in Server : state[i] = Leader)");
+    let line = format!("{TINY} --elections 0 --invariant a.tla --property");
+    assert_eq!(warnings(&mut session, &format!("{line} Now")), ["no leader was elected"]);
+    assert_eq!(warnings(&mut session, &format!("{line} Later")), [""; 0]);
+}
+
+#[test]
 fn a_formula_that_compares_commands_is_told_that_none_was_retried() {
     let mut session = Session::new("warnings_retries");
     for (condition, names_retries) in [

@@ -116,6 +116,7 @@ fn no_trace_holds_whose_copies_of_an_entry_differ() {
     for (own, copy) in [
         (r#","key":"x","op":1"#, r#","op":1,"key":"x""#),
         (r#","delete":false"#, ""),
+        (r#","context":"""#, r#","context":null"#),
         (r#","index":2"#, r#","index":"2""#),
     ] {
         assert_eq!(verdict_on(own, copy), "holds", "{own} and {copy}");

@@ -21,6 +21,11 @@ impl Finished<'_> {
 
         // Without a leader, most bounds go unused for that one reason.
         if !Subject::LEADER.is_met(&report.reached) {
+            // The runs of a temporal formula continue beyond the bounds, and elect one there.
+            let selected = self.arguments.property;
+            if self.custom.temporal().any(|formula| Some(formula.name()) == selected) {
+                return Vec::new();
+            }
             return vec![Subject::LEADER.absence.to_owned()];
         }
 

@@ -8,15 +8,15 @@ use super::search::Outcome;
 
 /// Sorts the events by time. Returns the first line on which the time went back, if there is one.
 pub(super) fn sort_by_time(events: &mut [Event<'_>]) -> Option<usize> {
-    // An event without a time stays behind its predecessor.
-    let mut previous = None;
+    // An event without a time stays behind all events that precede it in the file.
+    let mut latest = None;
     let mut first_decrease = None;
     for event in events.iter_mut() {
-        event.time = event.time.or(previous);
-        if event.time < previous {
+        event.time = event.time.or(latest);
+        if event.time < latest {
             first_decrease.get_or_insert(event.line);
         }
-        previous = event.time;
+        latest = latest.max(event.time);
     }
 
     if first_decrease.is_some() {
