@@ -3,7 +3,7 @@ description: Checks a change of the protocol exhaustively, within a time budget
 inputs:
   budget:
     description: Time for all checks, like 10m
-    default: 5m
+    default: 10m
   property:
     description: Whether to check that the core is still Raft (all), or only that no client is harmed (end-to-end)
     default: all

@@ -48,7 +48,7 @@ use table::Table;
 #[derive(clap::Args)]
 pub(crate) struct CiArguments {
     /// Total time for all checks
-    #[arg(long, value_name = "TIME", value_parser = values::time_limit, default_value = "5m")]
+    #[arg(long, value_name = "TIME", value_parser = values::time_limit, default_value = "10m")]
     budget: Duration,
     #[command(flatten)]
     pub(super) property: PropertyOption,
