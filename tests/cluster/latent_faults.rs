@@ -73,6 +73,8 @@ fn a_damaged_segment_is_reported_and_its_server_replaced_while_it_runs() {
     let mut cluster = HARNESS.concurrent().start_with("scrubbed", 3, &options);
     let follower = (cluster.leader() + 1) % 3;
     set(&cluster, follower, "precious");
+    // Otherwise, the follower may write both entries as one batch, into the second segment.
+    cluster.wait_until_caught_up(follower);
     set(&cluster, follower, &"x".repeat(70_000));
     cluster.wait_until_caught_up(follower);
     // Only the closed segment has this text, so the server writes no byte of it meanwhile.

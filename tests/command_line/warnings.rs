@@ -52,6 +52,7 @@ fn only_a_formula_about_single_states_warns_that_no_leader_was_elected() {
     let line = format!("{TINY} --elections 0 --invariant a.tla --property");
     assert_eq!(warnings(&mut session, &format!("{line} Now")), ["no leader was elected"]);
     assert_eq!(warnings(&mut session, &format!("{line} Later")), [""; 0]);
+    assert_eq!(warnings(&mut session, &format!("{TINY} --elections 0 --convergence")), [""; 0]);
 }
 
 #[test]

@@ -83,7 +83,9 @@ fn the_file_shows_the_defaults() {
 fn variables_are_those_that_the_source_reads() {
     let files = source::files("src");
     let readers = files.iter().filter(|text| text.contains("env::var"));
-    let constants = readers.flat_map(|text| source::leading_capitals(text, '"'));
+    // The macro reads a variable of the build, not of the user.
+    let readers = readers.map(|text| text.replace("env!(\"", ""));
+    let constants = readers.flat_map(|text| source::leading_capitals(&text, '"'));
     assert_same("variables", PAGE.names("variable"), constants.filter(|name| name.contains('_')));
 
     let source = files.concat();

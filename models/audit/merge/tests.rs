@@ -368,6 +368,9 @@ fn custom_properties_see_the_true_indices_and_every_restart() {
             let report = audit_with(std::slice::from_ref(&directory.0), &custom, &mut |_| {});
             let report = report.expect("a readable recording");
             assert_eq!(report.servers[0].first_index > 0, max_bytes < UNLIMITED);
+            let mut missing = report.servers[0].missing.iter();
+            let lacks_entries = missing.any(|what| what.starts_with("the earlier inputs for P"));
+            assert_eq!(lacks_entries, max_bytes < UNLIMITED && text.contains("log[i]"));
             report.finding.map(|found| (found.server, found.violation.why))
         };
         let false_for = |id| Some((n(id), format!("the formula is false for i = n{id}")));
@@ -376,7 +379,8 @@ fn custom_properties_see_the_true_indices_and_every_restart() {
         assert_eq!(audited(holds), None);
         let conjunct = "; the conjunct `Len(log[i]) <= 505` in line 1 fails";
         let too_long = false_for(1).map(|(server, why)| (server, why + conjunct));
-        assert_eq!(audited(&holds.replace("506", "505")), too_long);
+        let knows_entries = max_bytes == UNLIMITED;
+        assert_eq!(audited(&holds.replace("506", "505")), too_long.filter(|_| knows_entries));
         assert_eq!(audited("P(i) == commitIndex'[i] >= commitIndex[i]"), false_for(2));
     }
 }

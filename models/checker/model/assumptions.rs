@@ -9,7 +9,7 @@
 //! engines.
 
 use crate::model::atomic_step::AtomicStep;
-use crate::model::term_bound::TermBound;
+use crate::model::term_bound::{Skip, TermBound};
 use crate::{Bounds, Witness};
 use core::fmt;
 use quorate_specification::assumptions::SymmetryTest;
@@ -150,8 +150,9 @@ impl Scope {
 
     /// Returns whether a step meets the assumed term step, and records the contradiction if not.
     pub(crate) fn meets_term_step(&self, step: &AtomicStep) -> bool {
-        let Some(contradiction) = self.terms.contradiction_in(step) else { return true };
-        self.contradict(contradiction);
+        let Some(Skip { term_step, why }) = self.terms.skip_in(step) else { return true };
+        let contradiction = Contradiction::new(Assumption::TermStep, why);
+        self.contradict(Contradiction { term_step, ..contradiction });
         false
     }
 

@@ -9,7 +9,6 @@
 //! tests each step before the bounds drop it. By induction, the nth term of a run is then at most n
 //! times the term step. If a step is larger, the check searches again with that one.
 
-use crate::model::assumptions::{Assumption, Contradiction};
 use crate::model::atomic_step::{AtomicStep, PerformedAction};
 use quorate_cluster::{Action, Envelope, State};
 use quorate_core::{Message, Term};
@@ -37,6 +36,14 @@ pub struct SeenTerms {
     pub until_leader: u64,
 }
 
+/// An action that raises a term by more than a search has assumed.
+pub(crate) struct Skip {
+    /// The term step that a search must allow.
+    pub(crate) term_step: u64,
+    /// The action and its terms, in words.
+    pub(crate) why: String,
+}
+
 impl TermBound {
     pub(crate) fn new(terms: u64, step: u64) -> TermBound {
         TermBound { terms, step, greatest_entered: Arc::default(), greatest_led: Arc::default() }
@@ -52,24 +59,24 @@ impl TermBound {
         term.0 <= self.terms.saturating_mul(self.step)
     }
 
-    /// Returns the contradiction, if a step raises a term by more than the assumed term step.
-    pub(crate) fn contradiction_in(&self, step: &AtomicStep) -> Option<Contradiction> {
+    /// Returns the first action of a step that raises a term by more than the assumed term step.
+    pub(crate) fn skip_in(&self, step: &AtomicStep) -> Option<Skip> {
         step.performed.iter().find_map(|performed| {
             let (known, new) = known_and_new_term(performed)?;
             let term_step = new.0.saturating_sub(known.0);
-            (term_step > self.step).then(|| self.contradiction(&performed.action, known, new))
+            (term_step > self.step).then(|| self.skip(&performed.action, known, new))
         })
     }
 
     #[cold]
-    fn contradiction(&self, action: &Action, Term(known): Term, Term(new): Term) -> Contradiction {
+    fn skip(&self, action: &Action, Term(known): Term, Term(new): Term) -> Skip {
         let term_step = new - known;
         let why = format!(
             "the step `{action}` goes from term {known} to term {new}, so the bound on terms must \
              be {}",
             self.terms.saturating_mul(term_step),
         );
-        Contradiction { term_step, ..Contradiction::new(Assumption::TermStep, why) }
+        Skip { term_step, why }
     }
 
     /// Notes the term of a server in a state within all bounds.

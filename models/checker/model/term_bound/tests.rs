@@ -106,6 +106,6 @@ fn a_skipped_term_contradicts_a_smaller_term_step() {
     let mut step = step.expect("an enabled action");
     step.performed[0].after.servers[0].state.current_term = Term(3);
 
-    let needed = |assumed| TermBound::new(2, assumed).contradiction_in(&step)?.term_step();
+    let needed = |assumed| Some(TermBound::new(2, assumed).skip_in(&step)?.term_step);
     assert_eq!([1, 2, 3].map(needed), [Some(3), Some(3), None]);
 }

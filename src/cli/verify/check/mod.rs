@@ -278,11 +278,11 @@ impl Run<'_> {
         processes: usize,
     ) -> Result<Exit, Failure> {
         let Run { arguments, line, model, .. } = *self;
-        let report = &mut outcome.report;
         let custom = &mut self.custom.clone();
-        if matches!(report.verdict, Verdict::Exhausted) {
-            custom.note_search(arguments.property, &report.reached);
+        if matches!(outcome.report.verdict, Verdict::Exhausted) {
+            custom.note_search(arguments.property, &outcome.goals_met());
         }
+        let report = &mut outcome.report;
 
         // With overridden bounds, the model's required goals may be unreachable, so they are only
         // listed.

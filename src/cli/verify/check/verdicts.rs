@@ -64,9 +64,9 @@ impl PropertyVerdict {
             }
         };
 
-        if let Ok(CheckOutcome { report, .. }) = result
-            && matches!(report.verdict, Verdict::Exhausted)
-            && let Some(why) = why_untested(property, custom, &report.reached)
+        if let Ok(outcome) = result
+            && matches!(outcome.report.verdict, Verdict::Exhausted)
+            && let Some(why) = why_untested(property, custom, &outcome.goals_met())
         {
             return PropertyVerdict { property, verdict: "incomplete", why: Some(why), hints };
         }

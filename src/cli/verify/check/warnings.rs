@@ -21,9 +21,7 @@ impl Finished<'_> {
 
         // Without a leader, most bounds go unused for that one reason.
         if !Subject::LEADER.is_met(&report.reached) {
-            // The runs of a temporal formula continue beyond the bounds, and elect one there.
-            let selected = self.arguments.property;
-            if self.custom.temporal().any(|formula| Some(formula.name()) == selected) {
+            if Subject::LEADER.is_met(&self.outcome.goals_met()) {
                 return Vec::new();
             }
             return vec![Subject::LEADER.absence.to_owned()];
@@ -39,7 +37,7 @@ impl Finished<'_> {
 
     /// Returns the subject of the selected built-in properties, if the search has never met it.
     pub(super) fn missing_subject(&self) -> Option<Subject> {
-        self.custom.missing_subject(self.arguments.property, &self.outcome.report.reached)
+        self.custom.missing_subject(self.arguments.property, &self.outcome.goals_met())
     }
 
     /// Returns a check in which the selected built-in properties meet the subject that this one lacks.
