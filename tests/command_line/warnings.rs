@@ -65,7 +65,7 @@ fn a_formula_that_compares_commands_is_told_that_none_was_retried() {
         (r"Len(log[i]) > 0 /\ VotersOf(log[i][1].value) # {}", false),
     ] {
         let situation = format!(r"\E i \in Server : {condition}");
-        session.write("never.tla", &format!("Never == ~({situation})"));
+        session.write("never.tla", format!("Never == ~({situation})"));
         for (line, formula) in [
             (format!("check {TINY} --commands 1 --invariant"), "never.tla"),
             (format!("show --model {TINY} --commands 1 --until"), &situation),

@@ -406,6 +406,6 @@ fn invalid_texts_do_not_panic() {
 #[test]
 fn actions_past_the_limit_are_refused_while_parsing() {
     let lines = "settle\n".to_owned() + &"heal\n".repeat(1_000_001);
-    let error = Scenario::parse(&format!("{HEAD}{lines}end\n")).err().expect("it is refused");
+    let error = Scenario::parse(&format!("{HEAD}{lines}end\n")).map(drop).expect_err("too long");
     assert!(error.to_string().starts_with("line 1000004: more than 1000000 actions"), "{error}");
 }
