@@ -414,7 +414,13 @@ fn times_that_go_back_must_give_the_same_verdict() {
     let mut session = Session::new("history_times");
     let read_first = "read nil ok nil; write 1 ok 1";
     let write_first = "write 1 ok 1; read nil ok nil";
+    let timestamps =
+        |times: [&str; 4]| times.map(|time| format!("\"2024-01-01T{time}\"")).join(" ");
+    let concatenated = timestamps(["00:00:03Z", "00:00:04Z", "00:00:01.5Z", "00:00:02Z"]);
+    let in_two_zones = timestamps(["02:00:01+02:00", "02:00:02+02:00", "00:00:03Z", "00:00:04Z"]);
     for (steps, times, code) in [
+        (read_first, concatenated.as_str(), 65),
+        (read_first, in_two_zones.as_str(), 0),
         (read_first, "3 4 1 2", 65),
         (read_first, "0.3 0.4 0.15 2e-1", 65),
         (read_first, "\"30\" \"40\" \"8\" \"9\"", 65),

@@ -1,5 +1,8 @@
 //! Gives each number one spelling, so that numbers of any size can be compared as texts.
 
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
 /// The number of significant digits that identifies a double.
 const DOUBLE_DIGITS: usize = 17;
 
@@ -8,9 +11,14 @@ const DOUBLE_DIGITS: usize = 17;
 pub(super) struct Time(i128);
 
 impl Time {
-    /// Converts a decimal number without an exponent.
-    pub(super) fn of(number: &str) -> Option<Time> {
-        let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
+    /// Converts a timestamp of RFC 3339, or a decimal number without an exponent.
+    pub(super) fn of(text: &str) -> Option<Time> {
+        if let Ok(timestamp) = OffsetDateTime::parse(text, &Rfc3339) {
+            // Nanoseconds have nine of the 18 decimal places.
+            return Some(Time(timestamp.unix_timestamp_nanos() * 1_000_000_000));
+        }
+
+        let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
         if whole.is_empty() {
             return None;
         }
