@@ -4,7 +4,6 @@
 //! is estimated from the punctuation of the line.
 
 use crate::refusal::Refusal;
-use std::hint::black_box;
 
 /// The length from which a line is worth the estimate, in bytes.
 const LONG_LINE: usize = 64 << 10;
@@ -25,10 +24,7 @@ pub(crate) fn must_suffice(line: &str) -> Result<(), Refusal> {
         return Ok(());
     }
     let needed = estimate(line);
-    let mut room = Vec::<u8>::new();
-    if room.try_reserve_exact(needed).is_ok() {
-        // The compiler may remove an allocation that nothing uses.
-        black_box(room);
+    if quorate_text::can_allocate(needed) {
         return Ok(());
     }
     Err(Refusal::Unsupported(format!(

@@ -379,8 +379,9 @@ fn custom_properties_see_the_true_indices_and_every_restart() {
         assert_eq!(audited(holds), None);
         let conjunct = "; the conjunct `Len(log[i]) <= 505` in line 1 fails";
         let too_long = false_for(1).map(|(server, why)| (server, why + conjunct));
-        let knows_entries = max_bytes == UNLIMITED;
-        assert_eq!(audited(&holds.replace("506", "505")), too_long.filter(|_| knows_entries));
+        // Without its beginning, a recording gives no verdict on a formula about logs.
+        let expected = if max_bytes == UNLIMITED { too_long } else { None };
+        assert_eq!(audited(&holds.replace("506", "505")), expected);
         assert_eq!(audited("P(i) == commitIndex'[i] >= commitIndex[i]"), false_for(2));
     }
 }

@@ -14,11 +14,7 @@ const BATCH_BYTES: usize = 16 << 20;
 
 /// Tests that this many bytes can be allocated, and releases them.
 pub(super) fn must_have(bytes: usize) -> Result<(), &'static str> {
-    let mut room = Vec::<u8>::new();
-    room.try_reserve_exact(bytes).or(Err(EXHAUSTED))?;
-    // The optimiser may remove an allocation that is never used.
-    std::hint::black_box(&room);
-    Ok(())
+    if quorate_text::can_allocate(bytes) { Ok(()) } else { Err(EXHAUSTED) }
 }
 
 /// Appends an item to a vector that may become large. Keeps room for one copy of that vector.
