@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import limits
 import redis
-from redis.exceptions import LockNotOwnedError
+from redis.exceptions import LockNotOwnedError, NoScriptError
 from redis_py import request
 
 KILLS = 2
@@ -97,6 +97,18 @@ def repeat(call, *arguments):
             return call(*arguments)
 
 
+def release(lock):
+    """Releases a lock whose server may restart at any time."""
+    # After a lost connection, the library sends the release again, and that finds no lock.
+    with contextlib.suppress(LockNotOwnedError, redis.ConnectionError):
+        # A restart between SCRIPT LOAD and EVALSHA empties the cache of scripts, as in Redis.
+        # The library then gives up, although the release has had no effect.
+        token = lock.local.token
+        while True:
+            with contextlib.suppress(NoScriptError):
+                return lock.do_release(token)
+
+
 def counter_stays_exact(ports):
     """Increments a counter with GET and SET on each server, while leaders are killed."""
     done, over = [], []
@@ -107,9 +119,7 @@ def counter_stays_exact(ports):
             repeat(lock.acquire)
             repeat(client.set, "counter", int(repeat(client.get, "counter") or 0) + 1)
             done.append(1)
-            # After a lost connection, the library sends the release again, and that finds no lock.
-            with contextlib.suppress(LockNotOwnedError, redis.ConnectionError):
-                lock.release()
+            release(lock)
 
     def progress():
         goal = len(done) + 30
