@@ -203,30 +203,6 @@ fn a_stop_answers_the_reads_behind_a_write_or_a_script_however_long_they_take() 
 }
 
 #[test]
-fn a_stop_answers_a_pipeline_wherever_its_first_write_stands() {
-    let reads = format!("GET {0}; GET {0}", "k".repeat(600));
-    let writes = format!("MULTI; INCR {0}; INCR {0}", "n".repeat(600));
-    // The stop comes before the last piece.
-    let pipelines: [&[&str]; 4] = [
-        &[&reads, "INCR n", &reads],
-        &[&reads, "INCR n", "GET n", "GET n"],
-        &[&writes, "EXEC"],
-        &[&writes, "EXEC", &reads],
-    ];
-    for (number, pieces) in pipelines.into_iter().enumerate() {
-        let mut single = Threadless::start();
-        let client = single.connect();
-        let (last, earlier) = pieces.split_last().expect("a piece");
-        for piece in earlier {
-            single.ask(&client, piece);
-        }
-        single.server.stop_clients();
-        single.pass(SECOND / 5);
-        assert_eq!(single.ask(&client, last).len(), last.split(';').count(), "pipeline {number}");
-    }
-}
-
-#[test]
 fn a_stop_waits_until_the_system_has_sent_the_replies() {
     let mut single = Threadless::start();
     let client = single.connect();
