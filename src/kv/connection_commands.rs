@@ -43,6 +43,7 @@ pub(crate) fn quit(_: &mut ConnectionState, _: &Request<'_>, _: &dyn Host) -> Re
 pub(crate) fn reset(state: &mut ConnectionState, _: &Request<'_>, host: &dyn Host) -> Result {
     state.protocol = Protocol::Resp2;
     state.is_readonly = false;
+    state.is_select_refused = false;
     state.transaction = Default::default();
     state.name.clear();
     state.user = None;
@@ -51,8 +52,10 @@ pub(crate) fn reset(state: &mut ConnectionState, _: &Request<'_>, host: &dyn Hos
     reply(Value::Simple("RESET".into()))
 }
 
-pub(crate) fn select(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
-    select_database(request)
+pub(crate) fn select(state: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
+    let result = select_database(request);
+    state.is_select_refused = result.is_err();
+    result
 }
 
 /// The same without a connection.

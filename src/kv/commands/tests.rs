@@ -526,3 +526,31 @@ fn some_users_may_only_read() {
         assert!(reply.is_some_and(|reply| reply.starts_with("-NOPERM ")), "{line}");
     }
 }
+
+#[test]
+fn flushdb_is_refused_until_the_client_returns_to_database_0() {
+    let is_refused = |lines: &str| {
+        let mut state = state();
+        let replies = lines.split("; ").map(|line| parse_words(&mut state, &words(line)));
+        match replies.last() {
+            Some(Parsed::Reply(reply)) => written(&reply).starts_with("-ERR SELECT was refused"),
+            _ => false,
+        }
+    };
+    for flush in ["flushdb", "FLUSHDB async", "multi; flushdb", "once 1 1 0 flushdb"] {
+        for before in [
+            "select 1",
+            "select x",
+            "select 0; select 1; get k",
+            "multi; select 1; exec",
+            "select 1; multi; select 0; discard",
+        ] {
+            assert!(is_refused(&format!("{before}; {flush}")), "{before}; {flush}");
+        }
+        for before in ["ping", "select 0", "select 1; select 0", "select 1; reset"] {
+            assert!(!is_refused(&format!("{before}; {flush}")), "{before}; {flush}");
+        }
+    }
+    assert!(is_refused("multi; select 1; flushdb"));
+    assert!(!is_refused("select 1; flushall"), "it means all databases");
+}
