@@ -105,8 +105,18 @@ fn a_renewal_never_replaces_the_ca_silently() {
     assert_eq!(files(), before);
 
     fs::remove_dir_all(folder.join("authority")).expect("it exists");
-    let (code, message) = issue();
-    assert!(code == Some(0) && message.contains("is a new CA"), "{message}");
+    for holder in ["n1", "operator"] {
+        let before = files();
+        let (code, message) = issue();
+        let names_the_cause = message.contains(&format!("{holder}/tls.crt is missing"));
+        assert!(code == Some(66) && names_the_cause, "{message}");
+        assert_eq!(files(), before);
+        fs::remove_file(folder.join(holder).join("tls.crt")).expect("it exists");
+    }
+
+    // The certificate of another program is no obstacle.
+    fs::create_dir(folder.join("nginx")).expect("created");
+    fs::write(folder.join("nginx/tls.crt"), "").expect("written");
     assert_eq!(issue(), (Some(0), String::new()));
 }
 

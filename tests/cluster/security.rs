@@ -125,30 +125,33 @@ fn a_bad_certificate_does_not_suspend_the_reload_of_users() {
 }
 
 #[test]
-fn the_check_warns_of_different_users_and_still_passes() {
+fn the_check_fails_while_the_servers_have_different_users() {
     let (cluster, folder) = start("different_users", 3);
     let port = cluster.ports[0].clients.to_string();
-    // The first check that passes must already judge the edited files.
-    let warnings = || {
+    // The first check without another obstacle must already judge the edited files.
+    let check = || {
         wait_for(|| {
             let output = operate(&folder, &["status", "--check", &port]);
             let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
-            if output.status.success() { Ok(stderr) } else { Err(stderr) }
+            let is_decided =
+                output.status.success() || stderr.contains("healthy: the servers have");
+            if is_decided { Ok((output.status.code(), stderr)) } else { Err(stderr) }
         })
     };
     let revoke = |server: &str| {
         let list = users(&folder, &format!("# The reader has left {server}."));
         fs::write(folder.join(server).join("users"), list).expect("written");
     };
-    assert_eq!(warnings(), "");
+    assert_eq!(check(), (Some(0), String::new()));
 
     revoke("n1");
     revoke("n2");
-    let text = warnings();
+    let (code, text) = check();
+    assert_eq!(code, Some(1), "{text}");
     assert!(text.contains("different users: n1 has ") && text.contains(", n3 has "), "{text}");
 
     revoke("n3");
-    assert_eq!(warnings(), "");
+    assert_eq!(check(), (Some(0), String::new()));
 }
 
 /// Returns everything that a port answers.

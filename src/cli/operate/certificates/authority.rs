@@ -12,6 +12,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
+use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -64,10 +65,10 @@ impl Authority {
                     format!("{}: the key of ca.crt is missing; {remedy}", shown(&key_file));
                 return Err(Failure::new(Exit::NoInput, message));
             }
+            refuse_second_authority(folder)?;
             let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
                 .map_err(|error| failed(&key_file, &error))?;
             changes.add_file(&key_file, key.serialize_pem());
-            warn_of_earlier_authority(folder, changes);
             key
         } else {
             read_key(&key_file)?
@@ -153,18 +154,28 @@ fn read_key(file: &Path) -> Result<KeyPair, Failure> {
     })
 }
 
-/// Warns if the folders beside that of a new authority have certificates. This is no error, because
-/// it is how an authority is replaced.
-fn warn_of_earlier_authority(folder: &Path, changes: &mut Changes) {
-    let Ok(siblings) = fs::read_dir(folder.with_file_name(".")) else { return };
-    if siblings.flatten().any(|sibling| sibling.path().join("tls.crt").exists()) {
-        changes.add_warning(format!(
-            "{} is a new CA, which the servers and clients of the earlier one refuse; for a \
-             renewal, put the earlier folder back in its place, and repeat the command; otherwise \
-             follow \"Replace the CA\" in the guide",
-            shown(folder)
-        ));
-    }
+/// Refuses a new authority beside the certificates of an earlier one. Their holders would refuse
+/// everything that it signs.
+fn refuse_second_authority(folder: &Path) -> Result<(), Failure> {
+    let Ok(siblings) = fs::read_dir(folder.with_file_name(".")) else { return Ok(()) };
+    let holders = siblings.flatten().filter(|sibling| is_holder(&sibling.file_name()));
+    let certificates =
+        holders.map(|holder| folder.with_file_name(holder.file_name()).join("tls.crt"));
+    let Some(certificate) = certificates.filter(|file| file.exists()).min() else { return Ok(()) };
+
+    let message = format!(
+        "{}: the CA that has signed {} is missing; for a renewal, put its folder back; if it is \
+         lost, see \"Replace the CA\" in the guide",
+        shown(folder),
+        shown(&certificate)
+    );
+    Err(Failure::new(Exit::NoInput, message))
+}
+
+/// Returns whether a folder has the name of a server or of the operator.
+fn is_holder(name: &OsStr) -> bool {
+    let name = name.to_string_lossy();
+    name == "operator" || name.strip_prefix('n').is_some_and(|id| id.parse::<u64>().is_ok())
 }
 
 /// Returns the parameters of a certificate. It is valid from yesterday, to allow for clock skew.

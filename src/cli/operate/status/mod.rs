@@ -75,8 +75,11 @@ fn show(address: &str, arguments: &StatusArguments) -> Result<Exit, Failure> {
         if arguments.check {
             let obstacle = check::obstacle(&cluster, &named, &replies);
             let obstacle = obstacle.or_else(|| restart::obstacle(&cluster, &named, &replies));
-            users::warn(&cluster, &named.members, &replies);
-            if let Some(why) = obstacle {
+            // A cluster that never passes, such as one of two servers, must learn of its users too.
+            let users = users::obstacle(&cluster, &named.members, &replies);
+            let obstacles = Vec::from_iter(obstacle.into_iter().chain(users));
+            if !obstacles.is_empty() {
+                let why = obstacles.join("; also, ");
                 return Err(Failure::new(Exit::Violated, format_args!("not healthy: {why}")));
             }
             print("\nhealthy: any one server may be stopped\n")?;
