@@ -83,7 +83,7 @@ pub fn verify(contents: &[String; 3], name: Option<&str>) -> Result<(), String> 
 pub struct Certificates {
     /// Empty until certificates are loaded. Until then, all connections are in plain text.
     loaded: Arc<RwLock<Option<Arc<Loaded>>>>,
-    /// Whether clients on other machines may use plain text, too.
+    /// Whether other machines may use plain text, too.
     is_insecure: bool,
 }
 
@@ -117,8 +117,8 @@ struct Identity {
 }
 
 impl Certificates {
-    /// Creates a value without certificates. `is_insecure` permits plain text to clients on other
-    /// machines, even after certificates are loaded.
+    /// Creates a value without certificates. `is_insecure` permits plain text beyond loopback: to
+    /// peers while no certificates are loaded, and to clients even afterwards.
     pub fn new(is_insecure: bool) -> Certificates {
         Certificates { loaded: Arc::default(), is_insecure }
     }
@@ -230,6 +230,17 @@ impl Certificates {
         MaybeTlsStream::dialed(tcp, tls, until)
     }
 
+    /// Returns whether a peer port may listen at this address. Beyond loopback, that needs
+    /// certificates, or the permission to use plain text.
+    #[doc(hidden)]
+    pub fn may_listen_at(&self, address: SocketAddr) -> bool {
+        self.loaded().is_some() || self.may_be_plain(address)
+    }
+
+    fn may_be_plain(&self, address: SocketAddr) -> bool {
+        self.is_insecure || address.ip().to_canonical().is_loopback()
+    }
+
     /// Accepts the connection of a server. With certificates, it must have one, too.
     pub(crate) fn accept_peer(&self, tcp: TcpStream) -> MaybeTlsStream {
         match self.loaded() {
@@ -243,8 +254,7 @@ impl Certificates {
     #[doc(hidden)]
     pub fn accept_client(&self, tcp: TcpStream, address: SocketAddr) -> MaybeTlsStream {
         let Some(loaded) = self.loaded() else { return MaybeTlsStream::plain(tcp) };
-        let may_be_plain = self.is_insecure || address.ip().to_canonical().is_loopback();
-        MaybeTlsStream::accepted(tcp, Arc::clone(&loaded.clients), may_be_plain)
+        MaybeTlsStream::accepted(tcp, Arc::clone(&loaded.clients), self.may_be_plain(address))
     }
 
     fn loaded(&self) -> Option<Arc<Loaded>> {

@@ -28,7 +28,8 @@ pub struct Config {
     /// reach it. It matters only at the first start, which also creates the log. The cluster must
     /// then add this server ([`Replica::change`](crate::Replica::change)).
     pub join: Option<String>,
-    /// The certificates of this server. Without them, connections are in plain text.
+    /// The certificates of this server. Without them, connections are in plain text, and `listen`
+    /// must be a loopback address. `Certificates::new(true)` permits any address, for a trusted network.
     ///
     /// The replica logs a warning before they expire, but reloads them only when the program calls
     /// [`Certificates::load`] on a clone.

@@ -14,6 +14,7 @@ use quorate_peers::forwarding::{
     PeerLinks, Replicated, RequestError, RouteError, Router, Sessions,
 };
 use quorate_runtime::{ChangeResult, Client, Clock, Error, StartError, Storage, SystemClock};
+use std::io::{self, ErrorKind};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,16 +25,28 @@ pub struct Replica<M: Replicated> {
     handle: Handle<M>,
 }
 
+/// Binds the peer port, unless anyone on another machine could then change the log.
+fn listen(config: &Config) -> io::Result<TcpListener> {
+    let listener = TcpListener::bind(&config.listen)?;
+    if !config.certificates.may_listen_at(listener.local_addr()?) {
+        let why = "other machines could connect without authentication; load config.certificates \
+                   first, or set them to Certificates::new(true) on a trusted network";
+        return Err(io::Error::new(ErrorKind::PermissionDenied, why));
+    }
+    Ok(listener)
+}
+
 impl<M: Replicated> Replica<M> {
     /// Opens the log, and starts the server. At the first start, waits until all servers of the
     /// cluster run. It reports through `tracing` what it waits for.
     ///
     /// # Errors
-    /// The address or the log cannot be used, or the log does not belong to this cluster.
+    /// The address or the log cannot be used, or the log does not belong to this cluster. An address
+    /// beyond loopback needs [`Config::certificates`].
     pub fn open(config: Config, machine: M) -> Result<Replica<M>, OpenError> {
         let span = log_messages::span(config.id);
         let _entered = span.enter();
-        let listener = TcpListener::bind(&config.listen)
+        let listener = listen(&config)
             .map_err(|error| OpenError::Listen { address: config.listen.clone(), error })?;
         let startup = Startup::<CommandOf<M>>::open_log(&config).map_err(OpenError::Log)?;
         log_messages::log_opened(startup.recovered());

@@ -3,7 +3,7 @@
 use crate::example::Counter;
 use quorate_core::Addresses;
 use quorate_replica::startup::Startup;
-use quorate_replica::{Config, Replica, ServerId};
+use quorate_replica::{Certificates, Config, Replica, ServerId};
 use std::error::Error;
 use std::fs::File;
 use std::net::TcpListener;
@@ -26,6 +26,18 @@ fn address_without_a_port_is_refused_at_the_first_start() {
     let result = result.recv_timeout(Duration::from_secs(20)).expect("an answer, not a bootstrap");
     let error = result.expect_err("no port").to_string();
     assert!(error.contains("\"localhost\" of n2 has no port; write host:port"), "{error}");
+}
+
+#[test]
+fn an_address_beyond_loopback_needs_certificates_or_a_permission() {
+    let mut config = crate::configs("beyond_loopback", 1).remove(0);
+    config.listen = "0.0.0.0:0".into();
+    let error = Replica::open(config.clone(), Counter(0)).map(drop).expect_err("it is open to all");
+    assert!(error.to_string().contains("Certificates::new(true)"), "{error}");
+    assert!(!config.data.exists(), "a refusal creates no log");
+
+    config.certificates = Certificates::new(true);
+    Replica::open(config, Counter(0)).expect("the remedy works");
 }
 
 #[test]
