@@ -73,6 +73,7 @@ pub(crate) enum Action {
     EvictSessions,
     RegisterMany,
     ForgetReplies,
+    ConfirmIdleSessions,
     Restart,
     Stop,
     Abandon {
@@ -123,6 +124,7 @@ impl Action {
             Action::Delay { .. } => Fault::Delay,
             Action::EvictSessions => Fault::EvictedSessions,
             Action::ForgetReplies => Fault::ForgottenReplies,
+            Action::ConfirmIdleSessions => Fault::ConfirmedByLeader,
             Action::Restart => Fault::Restart,
             Action::Stop => Fault::Stop,
             Action::Abandon { .. } => Fault::Abandon,
@@ -262,6 +264,9 @@ fn add_server_faults(bounds: &Bounds, world: &World, actions: &mut Vec<Action>) 
         }
     }
     actions.extend([Action::EvictSessions, Action::RegisterMany, Action::ForgetReplies]);
+    if world.machine.unconfirmed().next().is_some() {
+        actions.push(Action::ConfirmIdleSessions);
+    }
     actions.extend([Action::Restart, Action::Stop]);
 }
 

@@ -48,6 +48,9 @@ pub enum Fault {
     ManyRegistrations,
     /// The cluster forgets all replies.
     ForgottenReplies,
+    /// The leader takes the sessions of servers for idle, and appends a confirmation of the replies that
+    /// they keep now. The model lets it do so at any time, as if the request timeouts differed.
+    ConfirmedByLeader,
     /// The clients' server restarts.
     Restart,
     /// The clients' server begins to shut down.

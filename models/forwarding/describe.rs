@@ -82,6 +82,7 @@ fn event(bounds: &Bounds, world: &World, action: Action) -> String {
         Action::Wait { until } | Action::Delay { until } => format!("time passes until {until} ms"),
         Action::EvictSessions => "the cluster evicts all sessions".into(),
         Action::ForgetReplies => "the cluster forgets all replies".into(),
+        Action::ConfirmIdleSessions => "the leader confirms the sessions of servers".into(),
         Action::Restart => format!("{local} restarts"),
         Action::Stop => format!("{local} begins to shut down"),
     }

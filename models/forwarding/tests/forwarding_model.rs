@@ -96,6 +96,18 @@ fn three_writes_are_answered_in_parts() {
 }
 
 #[test]
+fn a_late_retry_meets_a_confirmation_of_the_leader() {
+    let faults = [ConfirmedByLeader, Loss, Delay, Busy, LeaderStepsDown, LeaderHangs];
+    must_hold(Bounds::new("ww+w", 2).with_session().only(&faults));
+}
+
+/// The confirmation also covers the number of a write that a later one has overtaken.
+#[test]
+fn a_confirmation_of_the_leader_passes_over_the_write_of_another_client() {
+    must_hold(Bounds::new("w,w", 2).with_session().only(&[ConfirmedByLeader, Loss, Busy]));
+}
+
+#[test]
 #[ignore = "takes a minute; run cargo xtask test forwarding"]
 fn writes_with_three_faults() {
     must_hold(Bounds::new("ww", 3).with_session().with_memory_limit());

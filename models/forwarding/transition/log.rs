@@ -124,6 +124,14 @@ impl Transition<'_> {
         self.tell(Input::ManyRegistrations);
     }
 
+    /// Lets the leader append a confirmation for each session of a server that keeps replies.
+    pub(super) fn confirm_idle_sessions(&mut self) {
+        for session in self.world.machine.unconfirmed() {
+            let request = Request::Write(Command::Once(session.confirmation, UNRECORDED));
+            self.world.uncommitted.push(Entry { request, ticket: None });
+        }
+    }
+
     /// Lets the reply to another client displace all earlier ones, under a limit of one byte.
     pub(super) fn forget_replies(&mut self) {
         let Reply::Registered(session) = self.apply(Command::RegisterClient) else {

@@ -98,6 +98,7 @@ impl Transition<'_> {
             | Fault::FullBuffer
             | Fault::EvictedSessions
             | Fault::ForgottenReplies
+            | Fault::ConfirmedByLeader
             | Fault::Stop
             | Fault::Abandon
             | Fault::Gap => Severity::Errors,
@@ -155,6 +156,7 @@ impl Transition<'_> {
             Action::EvictSessions => self.evict_sessions(),
             Action::RegisterMany => self.register_many(),
             Action::ForgetReplies => self.forget_replies(),
+            Action::ConfirmIdleSessions => self.confirm_idle_sessions(),
 
             Action::LearnLeader => {
                 self.world.is_leader_known = true;

@@ -34,6 +34,8 @@ mod unsent_results;
 mod wire;
 
 pub use crate::replicated::{Replicated, Wire};
+#[doc(hidden)]
+pub use crate::sessions::Unconfirmed;
 #[doc(inline)]
 pub use crate::sessions::{RequestId, SessionCommand, SessionReply, Sessions};
 #[doc(hidden)]

@@ -48,6 +48,11 @@ impl<R: Clone> Replies<R> {
         replies.map(|kept| kept.size).fold(0, u64::saturating_add)
     }
 
+    /// Returns the replies in their order. One that does not decode is `None`.
+    pub(super) fn iter(&self) -> impl Iterator<Item = Option<&R>> {
+        self.pages.values().flat_map(|page| page.iter()).map(|kept| kept.reply.as_ref().ok())
+    }
+
     pub(super) fn first_number(&self) -> Option<u64> {
         Some(self.pages.get_min()?.1.first()?.number)
     }

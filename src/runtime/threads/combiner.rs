@@ -150,12 +150,20 @@ impl<M: StateMachine> Combiner<M> {
 
     /// Reads the state machine, while the server runs.
     pub(crate) fn read_machine<R>(&self, read: impl FnOnce(&M) -> R) -> Option<R> {
-        let slot = self.slot.lock();
+        Self::machine(&self.slot.lock()).map(read)
+    }
+
+    /// Does the same, unless another thread runs the driver.
+    pub(crate) fn try_read_machine<R>(&self, read: impl FnOnce(&M) -> R) -> Option<R> {
+        Self::machine(&*self.slot.try_lock()?).map(read)
+    }
+
+    fn machine(slot: &DriverSlot<M>) -> Option<&M> {
         // A panic can leave half a command, and the driver stays here until its thread ends it.
         if slot.ended.as_ref().is_some_and(|stop| stop.cause == Cause::Panic) {
             return None;
         }
-        slot.driver.as_ref().map(|driver| read(driver.machine()))
+        slot.driver.as_ref().map(|driver| driver.machine())
     }
 
     /// Returns whether the driver has work. If not, the next thread with input may run it. Used by

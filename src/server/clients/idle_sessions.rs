@@ -1,0 +1,76 @@
+//! Removes values from the sessions that no thread uses any more.
+//!
+//! A session keeps the replies to its last writes, and so does every snapshot. A thread confirms them
+//! with its next write, or [when it stops](super::kept_values). One that is idle, or whose server has
+//! crashed, does neither. So the leader does it for them.
+//!
+//! **The promise: the session of a server keeps a value for two to four request timeouts after its
+//! last use, if the cluster can commit.** A server repeats a write only within one timeout. A retry
+//! that is later still finds its number confirmed, so it ends in doubt, and is not executed again.
+//!
+//! Sessions without values are left alone, and so are those of clients, who may retry at any time.
+
+use super::kept_values::UNUSED;
+use crate::state_machine::Machine;
+use quorate_kv::Reply;
+use quorate_peers::forwarding::{RequestId, SessionCommand, Unconfirmed};
+use quorate_runtime::{Client, Operation, RoleName};
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+/// The most confirmations of one check. More could fill the queue that the leader's clients need.
+const MAX_CONFIRMATIONS: usize = 256;
+
+/// Compares the sessions at regular checks. Followers do that too, so a new leader loses no time.
+pub(super) struct IdleSessions {
+    interval: Duration,
+    next_check: Instant,
+    /// The sessions with replies at the last check.
+    previous: BTreeSet<Unconfirmed>,
+}
+
+impl IdleSessions {
+    pub(super) fn new(request_timeout: Duration, now: Instant) -> IdleSessions {
+        IdleSessions { interval: 2 * request_timeout, next_check: now, previous: BTreeSet::new() }
+    }
+
+    /// Confirms the idle sessions with values, if a check is due and this server leads.
+    pub(super) fn check(&mut self, client: &Client<Machine>, now: Instant) {
+        if now < self.next_check {
+            return;
+        }
+        // This thread serves clients, so it tries again later rather than wait for the driver.
+        let Some(idle) = client.try_read_machine(|machine| self.find_idle(machine)) else { return };
+        self.next_check = now + self.interval;
+
+        if idle.is_empty() || client.status().role != RoleName::Leader {
+            return;
+        }
+        for confirmation in idle {
+            // If the command fails, the next check proposes it again.
+            let command = SessionCommand::Once(confirmation, UNUSED);
+            let _ = client.request(Operation::Write(command.into()));
+        }
+    }
+
+    /// Returns a confirmation for each session with values that is unchanged since the last check.
+    fn find_idle(&mut self, machine: &Machine) -> Vec<RequestId> {
+        let current: BTreeSet<Unconfirmed> = machine.unconfirmed().collect();
+        let idle = current
+            .intersection(&self.previous)
+            .map(|session| session.confirmation)
+            .filter(|id| machine.kept_replies(id.session).any(may_have_values))
+            .take(MAX_CONFIRMATIONS)
+            .collect();
+        self.previous = current;
+        idle
+    }
+}
+
+/// Returns whether a kept reply may contain values or keys. It is `None` if it does not decode.
+fn may_have_values(reply: Option<&Reply>) -> bool {
+    match reply {
+        Some(Reply::Done | Reply::Nothing | Reply::Integer(_) | Reply::Failed(_)) => false,
+        Some(Reply::Value(_) | Reply::Values(_) | Reply::Scanned { .. }) | None => true,
+    }
+}
