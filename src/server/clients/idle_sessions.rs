@@ -5,15 +5,16 @@
 //! crashed, does neither. So the leader does it for them.
 //!
 //! **The promise: the session of a server keeps a value for two to four request timeouts after its
-//! last use, if the cluster can commit.** A server repeats a write only within one timeout. A retry
-//! that is later still finds its number confirmed, so it ends in doubt, and is not executed again.
+//! last use, if the cluster can commit.** A server repeats a write only within one timeout, unless
+//! its batch waits for a slow client. A [`KeepAlive`] then uses the session meanwhile. A retry that is
+//! late all the same finds its number confirmed, so it ends in doubt, and is not executed again.
 //!
 //! Sessions without values are left alone, and so are those of clients, who may retry at any time.
 
 use super::kept_values::UNUSED;
-use crate::state_machine::Machine;
+use crate::state_machine::{Machine, SharedStore};
 use quorate_kv::Reply;
-use quorate_peers::forwarding::{RequestId, SessionCommand, Unconfirmed};
+use quorate_peers::forwarding::{RequestId, Router, SessionCommand, Unconfirmed};
 use quorate_runtime::{Client, Operation, RoleName};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -72,5 +73,32 @@ fn may_have_values(reply: Option<&Reply>) -> bool {
     match reply {
         Some(Reply::Done | Reply::Nothing | Reply::Integer(_) | Reply::Failed(_)) => false,
         Some(Reply::Value(_) | Reply::Values(_) | Reply::Scanned { .. }) | None => true,
+    }
+}
+
+/// The timer by which a thread shows that a batch still needs its numbers in a retired session.
+#[derive(Default)]
+pub(super) struct KeepAlive {
+    /// `None` while the thread has no such session.
+    due_at: Option<Instant>,
+}
+
+impl KeepAlive {
+    pub(super) fn due_at(&self) -> Option<Instant> {
+        self.due_at
+    }
+
+    /// Uses the retired sessions twice in each request timeout, so that an entry may be lost.
+    pub(super) fn check(&mut self, router: &mut Router<SharedStore>, now: Instant) {
+        if !router.has_retired() {
+            self.due_at = None;
+            return;
+        }
+
+        let next = now + router.timeout() / 2;
+        if now >= *self.due_at.get_or_insert(next) {
+            router.keep_retired_alive(&UNUSED);
+            self.due_at = Some(next);
+        }
     }
 }

@@ -1,8 +1,10 @@
 //! The leader removes the values from sessions that are no longer used.
 
 use crate::threadless::{SECOND, Threadless};
+use quorate_kv::Command;
 use quorate_kv::resp::Value;
-use quorate_runtime::StateMachine;
+use quorate_peers::forwarding::{RequestId, SessionCommand};
+use quorate_runtime::{Operation, StateMachine};
 use quorate_server::Machine;
 
 const SECRET: &str = "a-value-that-must-disappear";
@@ -48,6 +50,23 @@ fn an_idle_session_keeps_a_value_for_two_to_four_timeouts_and_costs_one_entry() 
             assert_eq!(idle(&mut single, 10 * TIMEOUT), 0, "a number is no value");
         }
     }
+}
+
+#[test]
+fn a_confirmation_of_no_reply_keeps_a_session_in_use() {
+    let mut single = Threadless::start();
+    let client = single.connect();
+    single.ask(&client, &format!("SET k {SECRET}; GETDEL k"));
+    let kept = single.server.client().read_machine(|machine| machine.unconfirmed().next());
+    let session = kept.flatten().expect("it keeps the reply").confirmation.session;
+
+    for _ in 0..10 {
+        let id = RequestId { session, number: 0, received: 0 };
+        let keep_alive = SessionCommand::Once(id, Command::Expire { now: 0 });
+        single.server.client().request(Operation::Write(keep_alive.into())).expect("accepted");
+        assert_eq!(idle(&mut single, TIMEOUT), 1);
+    }
+    assert!(snapshot_has_secret(&single));
 }
 
 #[test]

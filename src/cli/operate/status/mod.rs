@@ -44,7 +44,7 @@ pub(crate) struct StatusArguments {
     /// Show all servers of its cluster and their problems, including those that are down
     #[arg(long)]
     all: bool,
-    /// Like --all, but exit with 1 unless any one server may be stopped now
+    /// Like --all, but exit with 1 unless any one server may be stopped now, and all have the same users
     #[arg(long)]
     check: bool,
 }

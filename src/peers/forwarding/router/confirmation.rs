@@ -16,7 +16,7 @@ use crate::forwarding::packet::{BatchId, Header, Packet, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::table::Destination;
 use crate::replicated::Replicated;
-use crate::sessions::SessionCommand;
+use crate::sessions::{RequestId, SessionCommand};
 use quorate_runtime::{Error, ReplySink, ReplySlot};
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,11 +63,28 @@ impl<M: Replicated> Router<M> {
     /// Nothing waits for its answer.
     pub fn confirm_retired(&mut self, unused: &M::Command) {
         while let Some(id) = self.session.take_retired() {
-            let confirmation = SessionCommand::Once(id, unused.clone());
-            let ignored = ReplyBatch::new(1, None, |_| {});
-            if let Some(entry) = self.add_confirmation(confirmation, ignored) {
-                self.links.forwarded.remove(entry);
-            }
+            self.confirm_without_answer(id, unused);
+        }
+    }
+
+    /// Returns whether a retired session still waits for the end of a batch.
+    pub fn has_retired(&self) -> bool {
+        self.session.retired().next().is_some()
+    }
+
+    /// Adds a confirmation of no reply for each such session. That counts as a use, so the leader
+    /// does not take the session for idle while its batch waits for a slow client.
+    pub fn keep_retired_alive(&mut self, unused: &M::Command) {
+        for session in Vec::from_iter(self.session.retired()) {
+            self.confirm_without_answer(RequestId { session, number: 0, received: 0 }, unused);
+        }
+    }
+
+    fn confirm_without_answer(&mut self, id: RequestId, unused: &M::Command) {
+        let confirmation = SessionCommand::Once(id, unused.clone());
+        let ignored = ReplyBatch::new(1, None, |_| {});
+        if let Some(entry) = self.add_confirmation(confirmation, ignored) {
+            self.links.forwarded.remove(entry);
         }
     }
 
