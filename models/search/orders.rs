@@ -9,9 +9,19 @@ use crate::sync::{Arc, AtomicU64, Ordering, ignore_poison};
 use crate::{Search, breadth_first, depth_first};
 use loom::thread;
 
+/// Runs `body` in each order with at most this many preemptions, or in all orders with `None`.
+fn check(preemptions: Option<usize>, body: impl Fn() + Sync + Send + 'static) {
+    let mut model = loom::model::Builder::new();
+    model.preemption_bound = preemptions;
+    // No environment variable may silently limit the search.
+    model.max_duration = None;
+    model.max_permutations = None;
+    model.check(body);
+}
+
 #[test]
 fn each_fingerprint_is_new_to_one_thread() {
-    loom::model(|| {
+    check(None, || {
         let set = Arc::new(Fingerprints::with_slots(1, 1, 4));
         let insert = |numbers: [u64; 2]| {
             let set = Arc::clone(&set);
@@ -32,7 +42,7 @@ fn each_fingerprint_is_new_to_one_thread() {
 
 #[test]
 fn growing_keeps_all_fingerprints() {
-    loom::model(|| {
+    check(None, || {
         let set = Arc::new(Fingerprints::with_slots(1, 1, 8));
         let add = |numbers: Vec<u64>| {
             let set = Arc::clone(&set);
@@ -56,7 +66,7 @@ fn growing_keeps_all_fingerprints() {
 
 #[test]
 fn workers_finish_all_jobs_and_stop() {
-    loom::model(|| {
+    check(None, || {
         let queue = Arc::new(JobQueue::new(2, vec![2_u64]));
         let done = Arc::new(AtomicU64::new(0));
         let work = || {
@@ -81,7 +91,7 @@ fn workers_finish_all_jobs_and_stop() {
 
 #[test]
 fn closing_wakes_a_waiting_worker() {
-    loom::model(|| {
+    check(None, || {
         let queue: Arc<JobQueue<()>> = Arc::new(JobQueue::new(2, Vec::new()));
         let worker = {
             let queue = Arc::clone(&queue);
@@ -94,7 +104,7 @@ fn closing_wakes_a_waiting_worker() {
 
 #[test]
 fn later_jobs_begin_after_all_others() {
-    loom::model(|| {
+    check(None, || {
         let queue = Arc::new(JobQueue::new(2, vec![1, 1]));
         let first_done = Arc::new(AtomicU64::new(0));
         let work = || {
@@ -119,9 +129,7 @@ fn later_jobs_begin_after_all_others() {
 
 #[test]
 fn a_pause_reads_all_jobs_that_are_left() {
-    let mut builder = loom::model::Builder::new();
-    builder.preemption_bound = Some(2);
-    builder.check(|| {
+    check(Some(2), || {
         let queue = Arc::new(JobQueue::new(2, vec![2_u64, 1]));
         let done = Arc::new(AtomicU64::new(0));
         let work = || {
@@ -153,9 +161,7 @@ fn a_pause_reads_all_jobs_that_are_left() {
 fn search_four_nodes<Work: FnOnce() + Send + 'static>(
     prepare: fn(Arc<Search<Graph>>, u64) -> [Work; 2],
 ) {
-    let mut builder = loom::model::Builder::new();
-    builder.preemption_bound = Some(2);
-    builder.check(move || {
+    check(Some(2), move || {
         let to = |nodes: &[u64]| nodes.iter().copied().map(Some).collect();
         let edges = vec![to(&[1, 2]), to(&[3]), to(&[3, 0]), to(&[])];
         let graph = Graph { edges, ..Graph::default() };
