@@ -1,7 +1,12 @@
 //! Lines of text, in which all files and connections of this crate are written.
 
+use serde::Serialize;
 use std::fs::{File, TryLockError};
 use std::io::{self, BufRead, Write};
+use std::path::Path;
+
+/// The mode of a new file or trace. Both hold all values, so only their owner may read them.
+pub(crate) const PRIVATE: u32 = 0o600;
 
 /// The result of reading a line from a connection.
 pub(crate) enum Line {
@@ -32,9 +37,19 @@ pub(crate) fn write(mut writer: impl Write, text: &str) -> io::Result<()> {
     writer.write_all(format!("{text}\n").as_bytes())
 }
 
+/// Writes a value as one line of JSON.
+pub(crate) fn write_json(writer: impl Write, value: &impl Serialize) -> io::Result<()> {
+    write(writer, &serde_json::to_string(value)?)
+}
+
 /// Writes a line to standard error. Unlike `eprintln!`, it does not panic if nobody reads that.
 pub fn log(text: &str) {
     _ = write(io::stderr(), text);
+}
+
+/// Returns a function that describes an error of this file.
+pub(crate) fn in_file(path: &Path) -> impl Fn(io::Error) -> String {
+    move |error| format!("{}: {error}", path.display())
 }
 
 /// Locks a file until it is closed.

@@ -1,12 +1,15 @@
 //! Server processes, and connections to them.
 
 use crate::{HARNESS, PROGRAM};
+use quorate_core::ServerId;
 use quorate_support::{Ports, Process, wait_for};
+use quorate_thin::disk::{self, Addresses, Identity};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Output};
 use std::time::Duration;
 
 /// The longest wait for an answer. It exceeds the request timeout of a server.
@@ -26,9 +29,29 @@ pub(crate) struct Executed {
 }
 
 impl Cluster {
+    /// Chooses the folder and the ports of the servers.
+    pub(crate) fn without_files(name: &str, count: usize) -> Cluster {
+        Cluster {
+            folder: HARNESS.directory(name),
+            ports: (0..count).map(|_| Ports::free()).collect(),
+            processes: (0..count).map(|_| None).collect(),
+        }
+    }
+
+    /// Runs `init`, with a command that ends in the name of the program.
+    pub(crate) fn create_files(&self, mut command: Command, host: &str) {
+        command.arg("init");
+        for (server, Ports { peers, clients }) in self.ports.iter().enumerate() {
+            command.arg(format!("{}={host}:{peers},{host}:{clients}", self.file(server).display()));
+        }
+        assert!(command.status().unwrap().success());
+    }
+
     /// Creates the files of the servers, without starting them.
     pub(crate) fn init(name: &str, count: usize) -> Cluster {
-        Cluster::init_with_routes(name, count, |_, port| format!("127.0.0.1:{port}"))
+        let cluster = Cluster::without_files(name, count);
+        cluster.create_files(Command::new(PROGRAM), "127.0.0.1");
+        cluster
     }
 
     /// Does the same, but each server has its own list of addresses. `route` gets a server and a
@@ -38,22 +61,28 @@ impl Cluster {
         count: usize,
         mut route: impl FnMut([usize; 2], u16) -> String,
     ) -> Cluster {
-        let cluster = Cluster {
-            folder: HARNESS.directory(name),
-            ports: (0..count).map(|_| Ports::free()).collect(),
-            processes: (0..count).map(|_| None).collect(),
-        };
-
+        let cluster = Cluster::without_files(name, count);
         for server in cluster.servers() {
-            let mut init = Command::new(PROGRAM);
-            init.arg("init").arg(cluster.file(server)).arg((server + 1).to_string());
-            for (peer, ports) in cluster.ports.iter().enumerate() {
-                let address = route([server, peer], ports.peers);
-                init.arg(format!("{address},127.0.0.1:{}", ports.clients));
+            let mut identity = cluster.identity(server, Some(1));
+            for (peer, addresses) in identity.servers.values_mut().enumerate() {
+                addresses.peer = route([server, peer], cluster.ports[peer].peers).parse().unwrap();
             }
-            assert!(init.status().unwrap().success());
+            disk::create(&cluster.file(server), &identity).unwrap();
         }
         cluster
+    }
+
+    /// Returns the identity of a server on loopback, with this number of the cluster.
+    pub(crate) fn identity(&self, server: usize, cluster: Option<u64>) -> Identity {
+        let id = |server: usize| ServerId::new(server as u32 + 1).unwrap();
+        let loopback = |port: u16| format!("127.0.0.1:{port}").parse().unwrap();
+        let mut servers = BTreeMap::new();
+        for (peer, ports) in self.ports.iter().enumerate() {
+            let addresses =
+                Addresses { peer: loopback(ports.peers), client: loopback(ports.clients) };
+            servers.insert(id(peer), addresses);
+        }
+        Identity { cluster, id: id(server), servers }
     }
 
     /// Creates and starts the servers, and waits for a leader.
@@ -124,6 +153,10 @@ impl Cluster {
         wait_for(|| Connection::open(self.ports[server].clients).map_err(|error| error.to_string()))
     }
 
+    pub(crate) fn status(&self, server: usize) -> String {
+        self.connect(server).ask("status").unwrap()
+    }
+
     pub(crate) fn leader(&self) -> usize {
         self.execute("get unused").leader
     }
@@ -156,12 +189,22 @@ pub(crate) fn is_executed(answer: &str) -> bool {
     ["ok", "none", "mismatch"].contains(&answer) || answer.starts_with("value ")
 }
 
+/// Runs `client.sh`.
+pub(crate) fn client_script(address: &str, words: &[&str]) -> Output {
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/client.sh");
+    Command::new("bash").args([script, address]).args(words).output().unwrap()
+}
+
 /// The connection of a client.
 pub(crate) struct Connection(BufReader<TcpStream>);
 
 impl Connection {
     pub(crate) fn open(port: u16) -> io::Result<Connection> {
-        let stream = TcpStream::connect(("127.0.0.1", port))?;
+        Connection::open_at("127.0.0.1", port)
+    }
+
+    pub(crate) fn open_at(host: &str, port: u16) -> io::Result<Connection> {
+        let stream = TcpStream::connect((host, port))?;
         stream.set_read_timeout(Some(PATIENCE))?;
         Ok(Connection(BufReader::new(stream)))
     }

@@ -1,12 +1,14 @@
 //! The commands of clients, and the errors for other input.
 
-use crate::cluster::{Cluster, Connection, is_executed};
-use quorate_support::wait_until;
-use std::io::Write;
+use crate::cluster::{Cluster, Connection, is_executed, others};
+use crate::network;
+use quorate_support::{try_wait_for, wait_for, wait_until};
+use socket2::SockRef;
+use std::io::{ErrorKind, Write};
 use std::net::Shutdown;
-use std::process::{Command, Output};
+use std::time::Duration;
 
-const USAGE: &str = "error: expected get KEY, set KEY VALUE or cas KEY OLD NEW, in UTF-8";
+const USAGE: &str = "error: expected get KEY, set KEY VALUE, cas KEY OLD NEW or status, in UTF-8";
 
 #[test]
 fn commands_have_any_case_and_line_end_but_keys_and_values_stay_as_sent() {
@@ -29,7 +31,7 @@ fn each_bad_line_gets_one_error_and_has_no_effect() {
     let cluster = Cluster::running("bad lines", 1);
     let mut connection = cluster.connect(0);
 
-    for line in ["", "set k", "set k two words", "delete k"] {
+    for line in ["", "set k", "set k two words", "delete k", "status n1"] {
         assert_eq!(connection.ask(line).unwrap(), USAGE, "{line}");
     }
     connection.stream().write_all(b"set k \xff\n").unwrap();
@@ -75,24 +77,89 @@ fn client_at_the_peer_port_gets_an_error() {
 }
 
 #[test]
-fn client_script_follows_redirects_and_fails_after_an_error() {
-    let cluster = Cluster::running("script", 3);
-    let run = |server: usize, words: &[&str]| -> Output {
-        let mut script = Command::new("bash");
-        script.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/client.sh"));
-        script.arg(format!("127.0.0.1:{}", cluster.ports[server].clients));
-        script.args(words).output().unwrap()
-    };
+fn each_server_answers_status_with_its_own_view() {
+    let mut cluster = Cluster::init("status", 3);
+    cluster.start(0);
+    let alone = cluster.connect(0).ask(" Status\r").unwrap();
+    assert_eq!(alone, "role=follower term=0 leader=none last_index=0 commit_index=0");
 
-    cluster.execute(r"set k %s\n*");
-    for server in cluster.servers() {
-        let output = run(server, &["get", "k"]);
-        assert_eq!(output.stdout, b"value %s\\n*\n", "{output:?}");
-        assert!(output.status.success());
+    cluster.start(1);
+    cluster.start(2);
+    wait_for(|| {
+        let leader = cluster.execute("set k v").leader;
+        let status = cluster.status(leader);
+        let view = status.strip_prefix("role=leader").ok_or(status.clone())?;
+        assert!(view.contains(&format!(" leader=n{} ", leader + 1)), "{status}");
+
+        // A follower learns the commit index with the next heartbeat.
+        try_wait_for(Duration::from_secs(1), || {
+            let found = others(leader).map(|follower| cluster.status(follower));
+            let agree = found.iter().all(|status| *status == format!("role=follower{view}"));
+            if agree { Ok(()) } else { Err(format!("{status}, but {found:?}")) }
+        })
+    });
+}
+
+#[test]
+fn http_request_is_cut_off_before_its_body() {
+    let cluster = Cluster::running("http", 1);
+    let long_target = format!("POST /{} HTTP/1.1", "a".repeat(2000));
+    let heads: [&[u8]; 6] = [
+        b"POST / HTTP/1.1\r\nHost: a",
+        b"GET /k HTTP/1.1",
+        b"PUT / HTTP/1.0",
+        b"POST /\xff HTTP/1.1\r\nHost: a",
+        &[long_target.as_bytes(), b"\r\nHost: a"].concat(),
+        &[long_target.as_bytes(), b"\r\nAccept: */*\r\nhost:a"].concat(),
+    ];
+    for head in heads {
+        let mut connection = cluster.connect(0);
+        connection.stream().write_all(&[head, b"\r\n\r\nset k body\n"].concat()).unwrap();
+        let end = loop {
+            match connection.receive() {
+                Ok(answer) => assert!(answer.starts_with("error: "), "{answer}"),
+                Err(error) => break error.kind(),
+            }
+        };
+        assert!([ErrorKind::UnexpectedEof, ErrorKind::ConnectionReset].contains(&end), "{end}");
     }
+    assert_eq!(cluster.execute("get k").answer, "none");
 
-    let output = run(0, &["get"]);
-    assert_eq!(output.stderr, format!("{USAGE}\n").as_bytes());
-    assert_eq!(output.status.code(), Some(1));
-    assert_eq!(run(0, &["get k\nset k v"]).status.code(), Some(64));
+    // A command stays a command, whatever its key and value are.
+    cluster.execute("set Host: HTTP/1.1");
+    assert_eq!(cluster.execute("get Host:").answer, "value HTTP/1.1");
+}
+
+#[test]
+#[ignore = "needs nft; run cargo xtask test thin"]
+fn vanished_clients_free_their_slots_but_an_idle_one_stays() {
+    network::in_own_network(
+        "commands::vanished_clients_free_their_slots_but_an_idle_one_stays",
+        || {
+            let mut cluster = Cluster::init("vanished", 1);
+            cluster.start(0);
+            let mut idle = cluster.connect(0);
+            idle.stream().write_all(b"sta").unwrap();
+            let vanishing: Vec<Connection> = (1..64).map(|_| cluster.connect(0)).collect();
+            assert!(cluster.connect(0).receive().unwrap().contains("already has 64 clients"));
+
+            // Without lingering, a socket sends one reset and is forgotten. That reset is lost.
+            network::drop_port(cluster.ports[0].clients);
+            for client in vanishing {
+                SockRef::from(client.stream()).set_linger(Some(Duration::ZERO)).unwrap();
+            }
+            network::repair();
+
+            let mut admitted = Vec::new();
+            wait_until("63 new clients are served", || {
+                let mut client = cluster.connect(0);
+                while client.ask("status").is_ok_and(|answer| answer.starts_with("role=")) {
+                    admitted.push(client);
+                    client = cluster.connect(0);
+                }
+                admitted.len() == 63
+            });
+            assert!(idle.ask("tus").unwrap().starts_with("role="));
+        },
+    );
 }

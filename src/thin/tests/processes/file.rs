@@ -1,15 +1,17 @@
 //! The format of a server's file, and its recovery after a crash or damage.
 
-use crate::HARNESS;
 use crate::cluster::Cluster;
+use crate::{HARNESS, PROGRAM};
 use quorate_core::{AbstractAction, Entry, Index, Payload, ServerId, State, Term, Write};
 use quorate_thin::disk::{self, Addresses, Disk, Identity};
 use quorate_thin::store::Command;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::{fs, io};
+use std::{fs, io, process};
 
-/// A file of format 1. Users have stored such files, so never change it.
+/// Files of each format, with the same writes. Users have stored such files, so never change them.
 const FORMAT_1: &[u8] = include_bytes!("format_1.log");
+const FORMAT_2: &[u8] = include_bytes!("format_2.log");
 
 /// The number of lines before the first write.
 const HEADER_LINES: usize = 2;
@@ -18,16 +20,21 @@ fn id(number: u32) -> ServerId {
     ServerId::new(number).unwrap()
 }
 
+/// Returns the identity in [`FORMAT_2`].
 fn identity() -> Identity {
-    let server = |number: u32| {
-        let peer = format!("127.0.0.1:710{number}").parse().unwrap();
-        let client = format!("127.0.0.1:700{number}").parse().unwrap();
-        (id(number), Addresses { peer, client })
+    let addresses = |peer: &str, client: &str| Addresses {
+        peer: peer.parse().unwrap(),
+        client: client.parse().unwrap(),
     };
-    Identity { id: id(2), servers: (1..=3).map(server).collect() }
+    let servers = [
+        (id(1), addresses("one.example:7101", "127.0.0.1:7001")),
+        (id(2), addresses("127.0.0.1:7102", "127.0.0.1:7002")),
+        (id(3), addresses("127.0.0.1:7103", "[::1]:7003")),
+    ];
+    Identity { cluster: Some(12_345_678_901_234_567_890), id: id(2), servers: servers.into() }
 }
 
-/// Returns the writes in [`FORMAT_1`]: a vote, two entries, the replacement of one, and a vote.
+/// Returns the writes in [`FORMAT_2`]: a vote, two entries, the replacement of one, and a vote.
 fn writes() -> Vec<Write<Command>> {
     let write = |term, voted_for, truncate_to, payloads: Vec<Payload<Command>>| Write {
         snapshot: None,
@@ -72,19 +79,54 @@ fn recover(path: &Path, content: &[u8]) -> io::Result<(Disk, State<Command>)> {
 }
 
 fn lines() -> Vec<&'static [u8]> {
-    FORMAT_1.split_inclusive(|byte| *byte == b'\n').collect()
+    FORMAT_2.split_inclusive(|byte| *byte == b'\n').collect()
 }
 
 #[test]
-fn format_1_is_written_and_read() {
+fn format_2_is_written_and_read() {
     let path = HARNESS.directory("format").join("n2.log");
     disk::create(&path, &identity()).unwrap();
     let (mut disk, _, _) = Disk::recover(&path).unwrap();
     disk.persist(writes()).unwrap();
-    assert_eq!(fs::read_to_string(&path).unwrap(), str::from_utf8(FORMAT_1).unwrap());
+    assert_eq!(fs::read_to_string(&path).unwrap(), str::from_utf8(FORMAT_2).unwrap());
 
-    let (_, state) = recover(&path, FORMAT_1).unwrap();
+    let (_, state) = recover(&path, FORMAT_2).unwrap();
     assert_state_after(&state, writes().len());
+}
+
+#[test]
+fn format_1_opens_whole_and_grows_in_its_own_format() {
+    let folder = HARNESS.directory("format 1");
+    let whole = folder.join("whole.log");
+    fs::write(&whole, FORMAT_1).unwrap();
+    let (_, identity, state) = Disk::recover(&whole).unwrap();
+    assert_state_after(&state, writes().len());
+    assert_eq!(identity.cluster, None);
+    assert_eq!(identity.servers[&id(3)].client.to_string(), "127.0.0.1:7003");
+
+    let new = folder.join("new.log");
+    let header = FORMAT_1.split_inclusive(|byte| *byte == b'\n').take(HEADER_LINES);
+    let (mut disk, _) = recover(&new, &Vec::from_iter(header).concat()).unwrap();
+    disk.persist(writes()).unwrap();
+    assert_eq!(fs::read(&new).unwrap(), FORMAT_1);
+}
+
+#[test]
+fn file_and_trace_are_private_whatever_the_umask_is() {
+    let without_umask = || {
+        let mut shell = process::Command::new("sh");
+        shell.args(["-c", r#"umask 0 && exec "$0" "$@""#, PROGRAM]);
+        shell
+    };
+    let mut cluster = Cluster::without_files("private", 1);
+    cluster.create_files(without_umask(), "127.0.0.1");
+    cluster.start_with(0, without_umask());
+    cluster.connect(0);
+
+    for path in [cluster.file(0), cluster.trace(0)] {
+        let mode = fs::metadata(&path).unwrap().permissions().mode();
+        assert_eq!(mode & 0o777, 0o600, "{}", path.display());
+    }
 }
 
 #[test]
@@ -109,7 +151,7 @@ fn crash_within_a_line_loses_only_that_write() {
             assert_eq!(fs::read(&path).unwrap(), complete);
 
             disk.persist(writes().split_off(count)).unwrap();
-            assert_eq!(fs::read(&path).unwrap(), FORMAT_1);
+            assert_eq!(fs::read(&path).unwrap(), FORMAT_2);
         }
     }
 }
@@ -117,9 +159,9 @@ fn crash_within_a_line_loses_only_that_write() {
 #[test]
 fn any_flipped_bit_or_misplaced_line_is_refused() {
     let mut damaged = Vec::new();
-    for position in 0..FORMAT_1.len() {
+    for position in 0..FORMAT_2.len() {
         for bit in 0..8 {
-            let mut content = FORMAT_1.to_vec();
+            let mut content = FORMAT_2.to_vec();
             content[position] ^= 1 << bit;
             damaged.push(content);
         }

@@ -1,10 +1,12 @@
 //! Connections between servers that are slow, silent or refused.
 
-use crate::cluster::{Cluster, Connection};
+use crate::cluster::{Cluster, Connection, others};
+use crate::network;
 use crate::relay::Relay;
 use quorate_support::wait_until;
-use std::fs;
 use std::io::Write;
+use std::time::{Duration, Instant};
+use std::{env, fs};
 
 /// Returns a cluster in which all connections to the last server pass through a relay.
 fn with_relay(name: &str, count: usize) -> (Cluster, Relay) {
@@ -16,11 +18,11 @@ fn with_relay(name: &str, count: usize) -> (Cluster, Relay) {
     (cluster, relay)
 }
 
-/// Returns the lines in which a server reports on its peers, without the reasons.
-fn reports(cluster: &Cluster, server: usize) -> Vec<String> {
+/// Returns the lines in which a server reports on its peers, without addresses and reasons.
+pub(crate) fn reports(cluster: &Cluster, server: usize) -> Vec<String> {
     let log = cluster.log(server);
     let lines = log.lines().filter(|line| line.contains(" reach"));
-    lines.map(|line| line.split(':').next().unwrap().to_owned()).collect()
+    lines.map(|line| line.split(" at ").next().unwrap().to_owned()).collect()
 }
 
 /// After a long cut, TCP treats the old connections like this for minutes.
@@ -84,4 +86,44 @@ fn server_logs_once_that_it_has_lost_a_peer_and_once_that_it_is_back() {
     cluster.start(1);
     cluster.execute("set k w");
     assert_eq!(reports(&cluster, 0), ["n1 cannot reach n2", "n1 reaches n2 again"]);
+}
+
+#[test]
+#[ignore = "needs nft; run cargo xtask test thin"]
+fn peer_port_that_is_blocked_from_the_start_is_reported_once() {
+    network::in_own_network(
+        "links::peer_port_that_is_blocked_from_the_start_is_reported_once",
+        || {
+            let mut cluster = Cluster::init("blocked", 2);
+            let port = cluster.ports[1].peers;
+            network::drop_port(port);
+            cluster.start_all();
+            let report = format!("n1 cannot reach n2 at 127.0.0.1:{port}: ");
+            wait_until("n1 reports the port", || cluster.log(0).contains(&report));
+
+            network::repair();
+            cluster.execute("set k v");
+            assert_eq!(reports(&cluster, 0), ["n1 cannot reach n2", "n1 reaches n2 now"]);
+        },
+    );
+}
+
+/// To measure the limit in the README, set `ROUND_TRIP_MS` and pass `--nocapture`.
+#[test]
+fn elections_finish_over_links_with_a_long_round_trip() {
+    let milliseconds = env::var("ROUND_TRIP_MS").map_or(100, |text| text.parse().unwrap());
+    let relay = Relay::with_round_trip(Duration::from_millis(milliseconds));
+    let mut cluster = Cluster::init_with_routes("round trip", 3, |[server, peer], port| {
+        if server == peer { format!("127.0.0.1:{port}") } else { relay.to(port) }
+    });
+    cluster.start_all();
+
+    for _ in 0..3 {
+        let leader = cluster.execute("set k before").leader;
+        cluster.kill(leader);
+        let killed = Instant::now();
+        cluster.execute_at(&others(leader), "set k after");
+        println!("the failover took {:?}", killed.elapsed());
+        cluster.start(leader);
+    }
 }

@@ -3,17 +3,21 @@
 //! The ignored tests need the command `quorate`, strace or nft. `cargo xtask test thin` runs them.
 #![cfg(not(quorate_loom))]
 
+mod addresses;
 mod cluster;
 mod commands;
 mod failover;
 mod faults;
 mod file;
+mod foreign;
 mod history;
+mod init;
 mod links;
 mod network;
 mod refusals;
 mod relay;
 mod releases;
+mod script;
 mod syncs;
 mod traces;
 

@@ -1,8 +1,9 @@
-//! Cuts links with nftables, in a network namespace that belongs to one test.
+//! Cuts links with nftables and defines host names, in namespaces that belong to one test.
 
 use crate::cluster::Cluster;
-use std::env;
+use std::path::Path;
 use std::process::Command;
+use std::{env, fs};
 
 const IS_INSIDE: &str = "QUORATE_THIN_TEST_HAS_ITS_OWN_NETWORK";
 
@@ -13,7 +14,9 @@ pub(crate) fn in_own_network(test: &str, body: fn()) {
         return body();
     }
     let mut command = Command::new("unshare");
-    command.args(["--user", "--map-root-user", "--net"]).arg(env::current_exe().unwrap());
+    command
+        .args(["--user", "--map-root-user", "--net", "--mount"])
+        .arg(env::current_exe().unwrap());
     command.args(["--exact", test, "--include-ignored", "--nocapture"]).env(IS_INSIDE, "yes");
     let output = command.output().expect("unshare is installed");
 
@@ -33,14 +36,32 @@ pub(crate) fn init_cluster(name: &str, count: usize) -> Cluster {
 
 /// Silently drops the messages from the first server of each pair to the second.
 pub(crate) fn cut(cluster: &Cluster, links: &[[usize; 2]]) {
-    assert!(env::var_os(IS_INSIDE).is_some(), "the rules would apply to the whole machine");
-    run("nft", "add table inet cut");
-    run("nft", "add chain inet cut input { type filter hook input priority 0 ; }");
+    add_chain();
     for [from, to] in links {
         let address = address_for(*from);
         let port = cluster.ports[*to].peers;
         run("nft", &format!("add rule inet cut input ip daddr {address} tcp dport {port} drop"));
     }
+}
+
+/// Silently drops all packets to a port.
+pub(crate) fn drop_port(port: u16) {
+    add_chain();
+    run("nft", &format!("add rule inet cut input tcp dport {port} drop"));
+}
+
+fn add_chain() {
+    assert!(env::var_os(IS_INSIDE).is_some(), "the rules would apply to the whole machine");
+    run("nft", "add table inet cut");
+    run("nft", "add chain inet cut input { type filter hook input priority 0 ; }");
+}
+
+/// Lets a new file with this content stand in for `/etc/hosts`. No name server can be reached.
+pub(crate) fn use_hosts_file(path: &Path, content: &str) {
+    assert!(env::var_os(IS_INSIDE).is_some(), "the names would apply to the whole machine");
+    fs::write(path, content).unwrap();
+    let status = Command::new("mount").arg("--bind").arg(path).arg("/etc/hosts").status();
+    assert!(status.unwrap().success());
 }
 
 pub(crate) fn repair() {

@@ -1,11 +1,12 @@
 //! The errors of the command line. None of them changes a file.
 
-use crate::HARNESS;
 use crate::cluster::Cluster;
+use crate::{HARNESS, PROGRAM};
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
@@ -26,26 +27,63 @@ fn assert_refused(folder: &Path, arguments: &str, expected: &str) {
 #[test]
 fn init_refuses_bad_arguments_and_existing_files() {
     let cluster = Cluster::init("init", 1);
-    let pairs = (1..=8).map(|id| format!(" 127.0.0.1:1{id},127.0.0.1:2{id}"));
-    let eight_servers = format!("init new 1{}", pairs.collect::<String>());
     for (arguments, expected) in [
-        ("init n1.log 1", "n1.log: the file exists"),
-        ("init new 0", "expected a number from 1 to 3"),
-        ("init new n1", "expected a number from 1 to 3"),
-        ("init new 4", "expected a number from 1 to 3"),
-        ("init new 1 127.0.0.1:1,127.0.0.1:1", "an address appears twice"),
-        ("init new 1 127.0.0.1:1", "expected two addresses"),
-        ("init new 1 127.0.0.1:1,localhost:2", "expected an IP address and a port"),
-        ("init new 1 127.0.0.1:0,127.0.0.1:2", "expected an IP address and a port"),
-        (&eight_servers, "expected 1 to 7 servers"),
+        ("init n1.log b c", "n1.log: the file exists"),
+        ("init a n1.log c", "n1.log: the file exists"),
+        ("init a b n1.log", "n1.log: the file exists"),
+        ("init a b a", "a: the file exists, or is named twice"),
+        ("init a b ./a", "a: the file exists, or is named twice"),
+        ("init a b missing/c", "missing/c: its folder is missing"),
+        ("init a b n1.log/c", "no file was created: n1.log/c: "),
+        ("init a b c d e f g h", "expected 1 to 7 servers"),
+        ("init a=h:1,h:2 b", "only some files have addresses"),
+        ("init a b=h:1,h:2", "only some files have addresses"),
+        ("init a=h:1,h:1", "h:1 appears twice"),
+        ("init a=h:1,h:2 b=h:3,H:01", "H:1 appears twice"),
+        ("init a=[::1]:1,[0::1]:1", "[::1]:1 appears twice"),
+        ("init a=h:1", "expected two addresses"),
+        ("init a=", "expected two addresses"),
     ] {
         assert_refused(&cluster.folder, arguments, expected);
     }
 
-    for arguments in ["init", "init --help 1", "run missing.log --trace"] {
+    let addresses = "h h: :2 h:0 h:65536 127.0.0.1:0 127.0.0.256:2 ::1:2 h/x:2 h\n:2 h:2,h:3";
+    for address in addresses.split(' ') {
+        let arguments = format!("init a=h:5,h:6 b=h:1,{address}");
+        assert_refused(&cluster.folder, &arguments, "expected a host and a port");
+    }
+}
+
+#[test]
+fn init_that_cannot_write_leaves_no_file() {
+    let folder = HARNESS.directory("full disk");
+    let mut shell = Command::new("sh");
+    shell.args(["-c", r#"trap '' XFSZ && ulimit -f 0 && exec "$0" init a b c"#, PROGRAM]);
+    let output = shell.current_dir(&folder).output().unwrap();
+
+    assert!(output.stderr.starts_with(b"error: no file was created: a: "), "{output:?}");
+    assert_eq!(files(&folder), BTreeMap::new());
+}
+
+#[test]
+fn ids_and_options_get_the_usage_text() {
+    let folder = HARNESS.directory("usage");
+    for arguments in [
+        "init",
+        "init n1.log 1",
+        "init n3.log 3",
+        "init n1.log 1 127.0.0.1:1,127.0.0.1:2",
+        "init n1.log 1 A,B C,D E,F",
+        "init n1.log h:1,h:2",
+        "init n1.log =h:1,h:2",
+        "init --help",
+        "run missing.log --trace",
+    ] {
         let mut command = HARNESS.command();
-        command.args(arguments.split(' ')).current_dir(&cluster.folder);
-        assert_eq!(command.output().unwrap().status.code(), Some(64), "{arguments}");
+        let output = command.args(arguments.split(' ')).current_dir(&folder).output().unwrap();
+        assert_eq!(output.status.code(), Some(64), "{arguments}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("init n1.log n2.log n3.log"));
+        assert_eq!(files(&folder), BTreeMap::new(), "{arguments}");
     }
 }
 
@@ -58,7 +96,8 @@ fn init_warns_only_of_the_ports_of_outgoing_connections() {
         ("client", "127.0.0.1:7101,127.0.0.1:50051", true),
     ] {
         let mut init = HARNESS.command();
-        let output = init.args(["init", file, "1", pairs]).current_dir(&folder).output().unwrap();
+        init.args(["init", &format!("{file}={pairs}")]);
+        let output = init.current_dir(&folder).output().unwrap();
         assert!(output.status.success() && folder.join(file).exists());
         assert_eq!(output.stderr.starts_with(b"warning: "), is_warned, "{pairs}");
         assert_eq!(output.stderr.is_empty(), !is_warned, "{pairs}");
@@ -69,13 +108,13 @@ fn init_warns_only_of_the_ports_of_outgoing_connections() {
 fn run_refuses_files_and_ports_that_it_cannot_use() {
     let cluster = Cluster::init("run", 3);
     cluster.append(2, b"damaged\n");
-    fs::write(cluster.folder.join("later.log"), "quorate-thin 2\n").unwrap();
+    fs::write(cluster.folder.join("later.log"), "quorate-thin 3\n").unwrap();
     let _taken = TcpListener::bind(("127.0.0.1", cluster.ports[0].peers)).unwrap();
 
     for (arguments, expected) in [
         ("run missing.log", "missing.log: no such file"),
         ("run n3.log", "n3.log: line 3 is damaged"),
-        ("run later.log", "later.log: the first line is not \"quorate-thin 1\""),
+        ("run later.log", "later.log: the first line is not \"quorate-thin 2\""),
         ("run /dev/null", "not a regular file"),
         ("run n1.log", "cannot listen at 127.0.0.1:"),
         // A trace must not overwrite the file of a server.

@@ -149,6 +149,13 @@ impl Cluster {
         Client(answer)
     }
 
+    pub(crate) fn status(&mut self, server: usize) -> String {
+        let answer = Queue::new(1);
+        self.handle(server, Event::Status(answer.clone()));
+        answer.close();
+        answer.pop().expect("the driver answers at once").to_string()
+    }
+
     pub(crate) fn pass(&mut self, ticks: u64) {
         for _ in 0..ticks {
             self.now += 1;

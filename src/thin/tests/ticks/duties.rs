@@ -3,9 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-/// No code here performs this duty, so the README leaves it to the user.
-const LEFT_TO_THE_USER: &str = "deliver only messages that a server of this cluster has sent";
-
 /// Returns the content of each file in a folder whose name has this beginning and this end.
 fn files(folder: &str, beginning: &str, end: &str) -> Vec<String> {
     let entries = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).unwrap();
@@ -24,5 +21,5 @@ fn each_duty_has_a_seeded_bug() {
     let first_clause = |text: &'_ str| text.split([',', '.', '\n']).next().unwrap().to_owned();
     let duties: Vec<String> = sources.split("Duty: ").skip(1).map(first_clause).collect();
     let has_no_bug = |duty: &&String| !patches.contains(&format!("# breaks: {duty}"));
-    assert_eq!(Vec::from_iter(duties.iter().filter(has_no_bug)), [LEFT_TO_THE_USER]);
+    assert_eq!(Vec::from_iter(duties.iter().filter(has_no_bug)), Vec::<&String>::new());
 }

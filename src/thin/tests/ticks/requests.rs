@@ -161,3 +161,24 @@ fn write_beyond_the_limit_of_the_core_is_busy() {
     }
     assert_eq!(cluster.submit(leader, set("1")).answer(), Some(Answer::Busy));
 }
+
+#[test]
+fn status_shows_an_entry_that_is_not_committed_and_forgets_a_silent_leader() {
+    let (mut cluster, leader) = Cluster::with_leader();
+    cluster.pass(TIMEOUTS.heartbeat);
+    let [follower, _] = others(leader);
+    let name = id(leader);
+    for server in &mut cluster.servers {
+        server.is_cut_off = true;
+    }
+
+    cluster.submit(leader, set("1"));
+    let expected = format!("role=leader term=1 leader={name} last_index=2 commit_index=1");
+    assert_eq!(cluster.status(leader), expected);
+    let expected = format!("role=follower term=1 leader={name} last_index=1 commit_index=1");
+    assert_eq!(cluster.status(follower), expected);
+
+    cluster.pass(2 * TIMEOUTS.election.end);
+    let expected = "role=follower term=1 leader=none last_index=1 commit_index=1";
+    assert_eq!(cluster.status(follower), expected);
+}
