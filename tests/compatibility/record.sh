@@ -665,7 +665,7 @@ thin_logs_are_equally_long() {
 record_small_cluster() {
     mkdir small_cluster
     cd small_cluster
-    for id in 1 2 3; do "$thin" init "n$id.log" "$id"; done
+    "$thin" init n1.log n2.log n3.log
     {
         start_thin 1 2 3
         ask_thin 1 set plain old
