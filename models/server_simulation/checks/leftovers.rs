@@ -5,6 +5,7 @@ use crate::checks::memory::check_share;
 use crate::violation::{RESOURCES_ARE_BOUNDED, Violation};
 use crate::world::World;
 use crate::world::machine::Machine;
+use quorate_kv::Reply;
 
 /// Checks all servers of an idle cluster without clients.
 pub(crate) fn check(world: &World) -> Result<(), Violation> {
@@ -50,5 +51,17 @@ fn leftover(world: &World, machine: &Machine) -> Option<String> {
     if report.queues.requests > 0 {
         return Some(format!("{} requests in its queue", report.queues.requests));
     }
-    None
+    keeps_values(machine).then(|| "a value in the session of a server".to_owned())
+}
+
+/// Returns whether the next snapshot of a server would have a value in the session of a server.
+pub(crate) fn keeps_values(machine: &Machine) -> bool {
+    let is_value = |reply: &Reply| matches!(reply, Reply::Value(_) | Reply::Values(_));
+    let found = machine.server().and_then(|server| {
+        server.runtime.read_machine(|state| {
+            let mut sessions = state.unconfirmed().map(|kept| kept.confirmation.session);
+            sessions.any(|session| state.kept_replies(session).flatten().any(is_value))
+        })
+    });
+    found == Some(true)
 }
