@@ -66,14 +66,16 @@ chapters! {
         "heartbeat_vouches_for_matched_only"
         "leader_races_its_disk"
         "overtaken_completions"
-        "crash_keeps_some_writes";
+        "crash_keeps_some_writes"
+        "write_survives_a_crash";
     "Clients":
         "not_leader"
         "busy"
         "stale_read_at_old_leader"
         "stale_read_before_noop"
         "stale_read_late_echo"
-        "two_waiting_reads";
+        "two_waiting_reads"
+        "read_after_a_crash";
     "Membership changes":
         "replacement"
         "change_rolled_back"

@@ -1,17 +1,16 @@
-//! The search engines, and the rules that choose one.
+//! The search engines.
 
-use crate::{FINGERPRINT_BITS, Mode, Named};
-
-/// The number of states up to which the covering search gains nothing.
-const FEW_STATES: u64 = 100_000;
+use crate::FINGERPRINT_BITS;
 
 /// A way to search the states of a model. All engines reach the same verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Engine {
-    /// The engine that `quorate check` uses for a named model, and otherwise depth first.
+    /// The product search for a named model that [needs it](crate::Named::uses_product_by_default), if it
+    /// can do the check within the given bounds. Otherwise `Fastest`.
     Default,
-    /// The covering search, unless it cannot do the check or gains nothing on the named model.
+    /// The fastest exact search: the covering search, unless it cannot do the check or
+    /// [gains nothing](crate::Named::covers_by_default) on a named model. Then depth first.
     Fastest,
     /// Visits all states, in little memory.
     DepthFirst,
@@ -25,6 +24,10 @@ pub enum Engine {
     /// Visits all states with stateright's own checker, depth first. It has fingerprints of 64 bits,
     /// and no checkpoints. This crate still shortens counterexamples and checks liveness.
     Stateright,
+    /// Checks the built-in safety properties in a superset of the states within the
+    /// [lifted bounds](crate::Bounds::lifted). It keeps a set of states for each server instead of their
+    /// product. The covering search decides whether a failure in that superset is real.
+    Product,
 }
 
 impl Engine {
@@ -36,21 +39,4 @@ impl Engine {
             _ => FINGERPRINT_BITS,
         }
     }
-
-    /// Replaces `Default` and `Fastest` by the engine that they stand for.
-    pub(super) fn choose(self, model: Option<&Named>, can_cover: bool) -> Engine {
-        match self {
-            Engine::Default if model.is_some_and(Named::covers_by_default) => Engine::Covering,
-            Engine::Fastest if can_cover && model.is_none_or(gains_by_covering) => Engine::Covering,
-            Engine::Default | Engine::Fastest => Engine::DepthFirst,
-            engine => engine,
-        }
-    }
-}
-
-/// Returns whether the covering search is faster. A single server has no messages to skip.
-fn gains_by_covering(model: &Named) -> bool {
-    let is_large = model.recorded(Mode::Fast).is_some_and(|states| states > FEW_STATES);
-    let gains = is_large && model.bounds.servers > 1;
-    model.covers_by_default() || (gains && model.recorded_covering().is_some())
 }

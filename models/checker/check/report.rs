@@ -41,7 +41,7 @@ impl Progress {
 pub struct Report {
     /// The verdict.
     pub verdict: Verdict,
-    /// The states found.
+    /// The states found. For the product search, `distinct` counts the members of its groups.
     pub counts: Counts,
     /// The length of the longest path, in actions. It is 0 after a covering search, so prefer
     /// [`CheckOutcome::depth`](crate::CheckOutcome::depth).
@@ -56,7 +56,8 @@ pub struct Report {
     pub exercised: Option<Exercised>,
     /// The reached goals.
     pub reached: Vec<&'static str>,
-    /// The required goals that were not reached, or the requested property if it was not checked.
+    /// The required goals that were not reached, the story that did not replay, or the requested
+    /// property if it was not checked.
     pub missing: Vec<&'static str>,
     /// The duration of the search.
     pub elapsed: Duration,
@@ -71,7 +72,8 @@ pub struct Report {
 /// The verdict of a search.
 #[derive(Clone, Debug)]
 pub enum Verdict {
-    /// The search explored every state within the bounds, and all properties hold.
+    /// The search explored every state within the bounds, and all properties hold. The
+    /// [product search](crate::Engine::Product) explores a superset, and checks only safety.
     Exhausted,
     /// A property is violated.
     Violated(Box<Counterexample>),

@@ -9,7 +9,7 @@ use super::remembered_steps::{MAX_MESSAGES, MAX_PENDING_WRITES, StepResult, Step
 use super::state::{FastAction, FastState, Keys, LastStep, MAX_SERVERS, PackedBudgetUse};
 use super::summary::{MessageKind, MessageSummary, ServerSummary, place_of};
 use super::symmetry::{HashedPart, RenamedHashes, Renamings, Symmetry};
-use crate::hashing::{hash128, mix};
+use crate::hashing::{hash64, hash128, mix};
 use quorate_cluster::{
     Action, ActionKind, Changes, Cluster, Envelope, Network, Permute, Server, Setup, State,
 };
@@ -57,6 +57,8 @@ pub(super) struct ServerPart {
     hashes: RenamedHashes,
     /// For each of [`PartTables::reads`], the id of the values of these variables.
     pub(super) values: Box<[ValuesId]>,
+    /// A hash of its name, and of its disk without the pending writes.
+    pub(super) disk_hash: u64,
 }
 
 /// The entry of a message.
@@ -178,6 +180,7 @@ impl PartTables {
         }
 
         let number = self.servers.number(hash128(&server), || {
+            let Server { state, disk } = &server;
             Box::new(ServerPart {
                 refuses_all: OnceLock::new(),
                 summary: ServerSummary::of(&server),
@@ -187,6 +190,7 @@ impl PartTables {
                 keys: self.symmetry.keys(&server),
                 hashes: RenamedHashes::default(),
                 values: self.reads.iter().map(|reads| self.values_of(*reads, &server)).collect(),
+                disk_hash: hash64(&(state.id, disk.term, disk.voted_for, &disk.log)),
                 server,
             })
         });

@@ -12,7 +12,7 @@ use super::summary::{MessageSummary, ServerSummary, place_of};
 use super::symmetry::Symmetry;
 use super::{Comparison, FastModel, FastState, Reductions};
 use crate::model::protocol_model::ProtocolModel;
-use crate::{ANY, Bounds, NAMED, SYMMETRY, SearchStatus, Stopper, find};
+use crate::{ANY, Bounds, Mode, NAMED, Named, SYMMETRY, SearchStatus, Stopper, find};
 use quorate_cluster::{
     Changes, Cluster, Network, NetworkKind, Permutation, Permute, Snapshots, SyncGranularity,
 };
@@ -81,10 +81,14 @@ fn shrunk(bounds: Bounds) -> Bounds {
     }
 }
 
+/// Returns the named models of several servers that are small enough for a search of all states.
+fn models_with_all_states() -> impl Iterator<Item = &'static Named> {
+    NAMED.iter().filter(|named| named.bounds.servers > 1 && named.recorded(Mode::Fast).is_some())
+}
+
 #[test]
 fn shrunk_named_models_have_the_same_states() {
-    for named in NAMED.iter().filter(|named| named.bounds.servers > 1 && !named.covers_by_default())
-    {
+    for named in models_with_all_states() {
         eprintln!("{}", named.name);
         compare(shrunk(named.bounds));
     }

@@ -350,6 +350,24 @@ impl Bounds {
         Setup { servers: self.servers, voters, network: self.network, parameters }
     }
 
+    /// Returns the bounds that the [product search](crate::Engine::Product) checks in the place of these:
+    /// any number of duplicates, and of elections, crashes and heartbeats unless there are none. The
+    /// bounds on terms and logs keep them finite, and counting them would multiply the groups.
+    #[must_use]
+    pub const fn lifted(&self) -> Bounds {
+        const fn any(budget: u64) -> u64 {
+            if budget == 0 { 0 } else { ANY }
+        }
+        Bounds {
+            network: NetworkKind::Facts,
+            duplicates: 0,
+            elections: any(self.elections),
+            crashes: any(self.crashes),
+            heartbeats: any(self.heartbeats),
+            ..*self
+        }
+    }
+
     /// Returns whether a leader needs every reply, even if it knows the content: its election timer
     /// can expire, or it can transfer its leadership.
     pub(crate) const fn every_reply_counts(&self) -> bool {

@@ -2,15 +2,17 @@
 //!
 //! If a search finds a different number of distinct states, the protocol or the model has changed,
 //! and the search fails. The commit that causes such a change explains it and records the new
-//! number. The covering search has a number of its own. All searches in fast mode must reach the
+//! number. The covering and the product search have numbers of their own. All exact searches in fast mode must reach the
 //! same recorded number of sets of servers.
 
 mod list;
+mod story;
 #[cfg(test)]
 mod tests;
 
-use crate::{Bounds, Mode};
+use crate::{Bounds, Mode, ProductCounts};
 pub use list::NAMED;
+pub(crate) use story::Story;
 
 /// A model with a name.
 #[derive(Clone, Copy, Debug)]
@@ -29,36 +31,14 @@ pub struct Named {
 /// The recorded counts. Each line has a model, a kind of count, and a number.
 const RECORDED: &str = include_str!("../counts.txt");
 
-/// The kinds of counts besides the modes: kept states, and sets of servers.
+/// The kinds of counts besides the modes: kept states, sets of servers, and those of the product search.
 const COVERING: &str = "covering";
 const SETS: &str = "sets";
+const GROUPS: &str = "groups";
+const MEMBERS: &str = "members";
 
-/// The models whose default is a search of all states, because scripts rely on their counts. All
-/// other models use the covering search.
-const ALL_STATES: [&str; 22] = [
-    "standard",
-    "smoke",
-    "small",
-    "single",
-    "pair",
-    "elections",
-    "elections-4",
-    "pre-vote",
-    "snapshots",
-    "change",
-    "replace",
-    "pipeline",
-    "async-disk",
-    "reads",
-    "waiting-reads",
-    "outcomes",
-    "refinement",
-    "figure-8",
-    "five",
-    "unbounded",
-    "synchronous",
-    "deep",
-];
+/// The number of states up to which the covering search gains nothing.
+const FEW_STATES: u64 = 100_000;
 
 /// Returns the model with this name.
 pub fn find(name: &str) -> Option<&'static Named> {
@@ -81,17 +61,46 @@ impl Named {
         self.count(SETS)
     }
 
-    /// Returns whether the command checks this model with the covering search by default.
-    pub fn covers_by_default(&self) -> bool {
-        !ALL_STATES.contains(&self.name)
+    /// Returns the recorded counts of the product search.
+    pub fn recorded_product(&self) -> Option<ProductCounts> {
+        Some(ProductCounts { groups: self.count(GROUPS)?, members: self.count(MEMBERS)? })
     }
 
-    /// Returns the recorded number of states of the default search: greatest or distinct ones.
+    /// Returns whether a check of this model uses the product search by default. No exact search
+    /// finishes such a model.
+    pub fn uses_product_by_default(&self) -> bool {
+        self.story().is_some()
+    }
+
+    /// Returns whether a check of this model uses the covering search by default. That is the fastest
+    /// exact search, except for few states, and for a single server, which has no messages to skip.
+    pub fn covers_by_default(&self) -> bool {
+        let is_small = self.recorded(Mode::Fast).is_some_and(|states| states <= FEW_STATES);
+        !self.uses_product_by_default() && !is_small && self.bounds.servers > 1
+    }
+
+    /// Returns the recorded count of the default search: its groups, its kept states, or all states.
     pub fn recorded_by_default(&self) -> Option<u64> {
-        match self.covers_by_default() {
-            true => self.recorded_covering(),
-            false => self.recorded(self.bounds.mode(Mode::Fast)),
+        if self.uses_product_by_default() {
+            self.count(GROUPS)
+        } else if self.covers_by_default() {
+            self.recorded_covering()
+        } else {
+            self.recorded(self.bounds.mode(Mode::Fast))
         }
+    }
+
+    /// Returns a key that sorts models by the number of all their states. A model without that record
+    /// has far more states than its other counts say.
+    #[doc(hidden)]
+    pub fn size(&self) -> impl Ord + use<> {
+        let states = self.recorded(Mode::Fast).unwrap_or(u64::MAX);
+        (states, self.recorded_covering().unwrap_or(u64::MAX))
+    }
+
+    /// Returns the story that reaches the required goals, for a model of the product search.
+    pub(crate) fn story(&self) -> Option<Story> {
+        story::of(self.name, self.required)
     }
 
     fn count(&self, kind: &str) -> Option<u64> {
@@ -118,4 +127,9 @@ pub fn covering_line(name: &str, states: u64) -> String {
 /// Returns the line that records the number of sets of servers of a model.
 pub fn sets_line(name: &str, sets: u64) -> String {
     format!("{name} {SETS} {sets}")
+}
+
+/// Returns the lines that record the counts of a product search of a model.
+pub fn product_lines(name: &str, counts: ProductCounts) -> [String; 2] {
+    [format!("{name} {GROUPS} {}", counts.groups), format!("{name} {MEMBERS} {}", counts.members)]
 }

@@ -1,6 +1,6 @@
 //! `ModelCheck` chooses the engine, and holds a named model to its records.
 
-use quorate_models::Engine::{BreadthFirst, Covering, DepthFirst, Fastest, OnDisk};
+use quorate_models::Engine::{BreadthFirst, Covering, DepthFirst, Fastest, OnDisk, Product};
 use quorate_models::{Bounds, CheckError, Engine, Mode, ModelCheck, Named, Verdict, find};
 use quorate_specification::custom::Properties;
 use quorate_specification::{Check as Rule, Property};
@@ -14,14 +14,24 @@ fn named(name: &str) -> ModelCheck {
 
 #[test]
 fn engine_follows_the_model_and_what_the_covering_search_can_do() {
+    let small = find("small").expect("a model").bounds;
+    let cluster = find("small-cluster").expect("a model").bounds;
     for (check, expected) in [
         (named("small"), [DepthFirst, DepthFirst]),
+        (named("small").bounds(Bounds { crashes: 2, ..small }), [Covering, Covering]),
         (named("single"), [DepthFirst, DepthFirst]),
-        (named("refinement"), [DepthFirst, DepthFirst]),
-        (named("standard"), [DepthFirst, Covering]),
+        (named("refinement"), [Covering, Covering]),
+        (named("standard"), [Covering, Covering]),
         (named("shipped"), [Covering, Covering]),
-        (named("shipped").mode(Mode::Plain), [Covering, DepthFirst]),
-        (ModelCheck::new(TINY), [DepthFirst, Covering]),
+        (named("shipped").mode(Mode::Plain), [DepthFirst, DepthFirst]),
+        (ModelCheck::new(TINY), [Covering, Covering]),
+        (ModelCheck::new(Bounds { duplicates: 100, ..TINY }), [DepthFirst, DepthFirst]),
+        (named("pending-write"), [Covering, Covering]),
+        (named("small-cluster"), [Product, Covering]),
+        (named("small-cluster").bounds(Bounds { commands: 0, ..cluster }), [Product, Covering]),
+        // The product search would exceed these bounds, and would leave out the tests of recovery.
+        (named("small-cluster").bounds(Bounds { crashes: 1, ..cluster }), [Covering, Covering]),
+        (named("small-cluster").recovery(true), [Covering, Covering]),
     ] {
         assert_eq!([check.chosen_engine(), check.engine(Fastest).chosen_engine()], expected);
     }
@@ -30,7 +40,7 @@ fn engine_follows_the_model_and_what_the_covering_search_can_do() {
 #[test]
 fn outcome_has_only_the_counts_of_its_engine() {
     let run = |engine| ModelCheck::new(TINY).engine(engine).run(&mut |_| {});
-    let [all, kept] = [Engine::Default, Fastest].map(|engine| run(engine).expect("a verdict"));
+    let [all, kept] = [DepthFirst, Engine::Default].map(|engine| run(engine).expect("a verdict"));
     assert_eq!((all.engine, all.depth, all.covering), (DepthFirst, Some(3), None));
     assert_eq!((kept.engine, kept.depth, kept.server_sets), (Covering, None, Some(4)));
     assert_eq!(run(OnDisk).err(), Some(CheckError::NoStorage));

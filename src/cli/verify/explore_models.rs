@@ -21,8 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 ///
 /// The models that must reach the goal come first, then the model of the run, then the others. A
 /// run's parameters differ from those of most models, so a path may be impossible in the run. The
-/// search then continues with the next model. Within each group, models of the covering search
-/// are last, because they have far more states than their counts say.
+/// search then continues with the next model. Within each group, the smallest model is first.
 pub(crate) fn search_models(search: &Search) {
     if !quorate_models::IS_OPTIMISED {
         // The search has a time limit, so it may miss a goal that a release build finds.
@@ -32,11 +31,11 @@ pub(crate) fn search_models(search: &Search) {
     let Target::Goal(goal) = *search.target() else { return };
     let setup = search.setup();
     let has_size = |model: &&Named| model.bounds.servers == setup.servers;
-    let mut models: Vec<&Named> = NAMED.iter().filter(has_size).collect();
+    let mut models: Vec<&Named> =
+        NAMED.iter().filter(has_size).filter(|model| !model.uses_product_by_default()).collect();
     cold_sort(&mut models, |model| {
         let is_required = model.required.contains(&goal.name);
-        let size = (model.covers_by_default(), model.recorded_by_default());
-        (!is_required, model.bounds.setup() != *setup, size)
+        (!is_required, model.bounds.setup() != *setup, model.size())
     });
     for model in models {
         if search.is_over() || finds(search, goal, model) {
@@ -47,7 +46,7 @@ pub(crate) fn search_models(search: &Search) {
 
 /// Searches a model. Returns whether the run has accepted a path to the goal.
 fn finds(search: &Search, goal: &'static Goal, model: &Named) -> bool {
-    for engine in [Engine::BreadthFirst, Engine::Default] {
+    for engine in [Engine::BreadthFirst, Engine::Fastest] {
         match check_model(search, goal, model, engine) {
             Verdict::Violated(found) if actions(&found).is_some_and(|path| search.offer(&path)) => {
                 return true;

@@ -9,7 +9,7 @@ use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
 use crate::cli::verify::properties::described;
 use crate::cli::verify::stories::ALIASES;
 use quorate_explorer::stories;
-use quorate_models::{NAMED, Named};
+use quorate_models::{Engine, ModelCheck, NAMED, Named};
 use quorate_specification::{GOALS, GUARDS};
 
 /// List models, properties, goals, guards and stories
@@ -39,7 +39,8 @@ pub(crate) fn run(arguments: &ListArguments) -> Result<Exit, Failure> {
 
 fn models() -> String {
     let mut out = format!(
-        "Models and their states, for {QUORATE} check MODEL. Those with * use the covering search:\n",
+        "Models and their states, for {QUORATE} check MODEL. Those with * use the covering search,\n\
+         and those with + the product search, which counts groups:\n",
     );
     let purpose = "a register with quorums and no leader, which returns stale data";
     let models = NAMED.iter().map(|model| (model.name, states(model), model.purpose));
@@ -92,6 +93,10 @@ fn story_titles() -> String {
 
 /// Returns the recorded number of states of the default search.
 fn states(model: &Named) -> String {
-    let mark = if model.covers_by_default() { "*" } else { "" };
+    let mark = match ModelCheck::named(model).chosen_engine() {
+        Engine::Covering => "*",
+        Engine::Product => "+",
+        _ => "",
+    };
     format!("{mark}{}", model.recorded_by_default().map_or_else(String::new, grouped))
 }

@@ -9,6 +9,7 @@
 //! 4. Each counterexample must also violate the twin of its property in the subset of TLA+.
 //! 5. In `quorate ci`, the recorded check must be the first to catch the mutation.
 //! 6. The first check of the README must find the best-known bugs.
+//! 7. The product search must suspect a mutation for each property.
 //!
 //! Tests find the mutations of the runtime, and simulations those of whole servers. The search is
 //! breadth-first with one thread, so its counterexample is always the same and has minimal length.
@@ -24,6 +25,7 @@ mod in_ci;
 mod matrix;
 mod order;
 mod patch;
+mod product;
 pub(crate) mod tree;
 mod twins;
 pub(crate) mod verdict;
@@ -383,6 +385,7 @@ impl Runner {
             }
         };
         first_check::must_find(&patch.name, &self.program(), self.tree.path())?;
+        product::must_judge(&patch.name, &self.program(), self.tree.path())?;
         in_ci::compare(&patch.name, &self.program(), self.tree.path())?;
         let Some(end_to_end) = &patch.end_to_end else {
             return Ok(MutationResult { all, end_to_end: None });

@@ -4,12 +4,12 @@
 //! numbers of states are therefore the same states.
 
 use super::{bounds, for_each_state, model, shrunk};
+use crate::Bounds;
 use crate::fast::partial_order::{
     SkipRule, StepFilter, TwoSteps, can_exchange, is_unnecessary, skips_at_once,
 };
 use crate::fast::remembered_steps::Step;
 use crate::fast::{FastModel, Reductions};
-use crate::{Bounds, NAMED};
 use quorate_cluster::{Changes, NetworkKind, Snapshots, SyncGranularity};
 use quorate_search::Exploration;
 use stateright::{Checker, Model};
@@ -38,8 +38,7 @@ fn must_reach_all(bounds: Bounds) {
 
 #[test]
 fn shrunk_named_models_reach_all_states() {
-    for named in NAMED.iter().filter(|named| named.bounds.servers > 1 && !named.covers_by_default())
-    {
+    for named in super::models_with_all_states() {
         must_reach_all(Bounds { refinement: false, ..shrunk(named.bounds) });
     }
 }

@@ -11,7 +11,7 @@ use crate::cli::verify::export::Export;
 use crate::cli::verify::files::Files;
 use crate::cli::verify::invariants::Invariants;
 use crate::cli::verify::memory;
-use clap::{ArgAction, Command, FromArgMatches};
+use clap::{Command, FromArgMatches};
 use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{Assumption, Bounds, Calm, Engine, Limits, Mode, ModelCheck, NAMED, Named};
 use quorate_specification::recovery::Possibility;
@@ -27,12 +27,13 @@ pub(crate) const QUORUM_WITHOUT_LEADER: &str = "quorum-without-leader";
 const PROCESSES: &str = "Distributed search (always on disk)";
 
 /// The values of `--search`.
-pub(crate) const ENGINES: [(&str, Engine); 5] = [
+pub(crate) const ENGINES: [(&str, Engine); 6] = [
     ("dfs", Engine::DepthFirst),
     ("bfs", Engine::BreadthFirst),
     ("disk", Engine::OnDisk),
     ("covering", Engine::Covering),
     ("stateright", Engine::Stateright),
+    ("product", Engine::Product),
 ];
 
 /// Explore every interleaving of a small cluster
@@ -67,8 +68,8 @@ pub(crate) struct CheckArguments {
     #[arg(long, value_name = "N", value_parser = values::threads)]
     threads: Option<usize>,
     /// Depth-first, breadth-first, breadth-first on disk, only the states that no other state
-    /// covers, or stateright's own checker [default: covering if `quorate list` marks the model;
-    /// else dfs, then disk if memory runs out]
+    /// covers, stateright's own checker, or only safety in a superset of the states [default: as
+    /// `quorate list` marks the model, or else the fastest exact search that can do the check]
     #[arg(long, value_parser = one_of(ENGINES))]
     pub(crate) search: Option<Engine>,
     /// Stop after this time, such as 90s, 5m or 2h
@@ -84,8 +85,9 @@ pub(crate) struct CheckArguments {
     #[arg(long, value_name = "DIR")]
     pub(crate) checkpoint: Option<PathBuf>,
     /// Check, from every combination of server states, that the cluster recovers once faults end
-    #[arg(long, action = ArgAction::Set, value_parser = one_of([("yes", true), ("no", false)]), default_value = "yes")]
-    pub(crate) recovery: bool,
+    /// [default: yes, except in the product search]
+    #[arg(long, value_parser = one_of([("yes", true), ("no", false)]))]
+    pub(crate) recovery: Option<bool>,
     /// Also check that every schedule ends with a working leader, despite these lasting faults:
     /// none, or some of down, hung, two-way, one-way. Without a list: down, hung, and with up to
     /// three servers one-way
@@ -186,15 +188,17 @@ impl CheckArguments {
 
     /// Returns the check of a model that these arguments describe, without its resources.
     pub(crate) fn check(&self, model: &Named) -> ModelCheck {
-        let check = ModelCheck::named(model)
+        let mut check = ModelCheck::named(model)
             .bounds(self.bounds(model))
-            .engine(self.search.unwrap_or(Engine::Default))
+            .engine(self.engine())
             .mode(self.mode(model))
             .property(self.property)
-            .recovery(self.recovery)
             .ordered_timers(self.has_ordered_timers())
             .term_step(self.term_step.unwrap_or(1))
             .validate(self.validate);
+        if let Some(recovery) = self.recovery {
+            check = check.recovery(recovery);
+        }
         let check = self.without.iter().copied().fold(check, ModelCheck::without);
         if !self.asks_for_convergence() {
             return check;
@@ -203,6 +207,31 @@ impl CheckArguments {
         let mut calm = self.convergence.flatten().unwrap_or(usual);
         calm.any_order = self.any_order == Some(true);
         check.convergence(calm)
+    }
+
+    /// Returns the engine that the user has named, or that the other options need.
+    fn engine(&self) -> Engine {
+        if let Some(engine) = self.search {
+            engine
+        } else if self.is_on_disk() {
+            Engine::OnDisk
+        } else if self.checkpoint.is_some() {
+            Engine::DepthFirst
+        } else if self.needing_exact_search().is_some() {
+            Engine::Fastest
+        } else {
+            Engine::Default
+        }
+    }
+
+    /// Returns an option that needs more than the verdict of a product search, if one is given.
+    pub(crate) fn needing_exact_search(&self) -> Option<&'static str> {
+        let options = [
+            (self.continues, "--continue"),
+            (self.coverage.is_some(), "--coverage"),
+            (self.invariants.is_given(), "--invariant"),
+        ];
+        options.into_iter().find_map(|(is_given, option)| is_given.then_some(option))
     }
 
     /// Returns whether the check assumes an order of the election timers.
@@ -276,7 +305,7 @@ impl CheckArguments {
         if self.continues {
             return refuse(&subject, "all properties with --continue", &line.without("--property"));
         }
-        if Possibility::named(property).is_some() && !self.recovery {
+        if Possibility::named(property).is_some() && self.recovery == Some(false) {
             return refuse(&subject, "--recovery yes", &line.with("--recovery", "yes"));
         }
         if property == FORMULAS && !self.formulas {
@@ -293,7 +322,7 @@ impl CheckArguments {
     }
 
     /// Rejects conflicts between the engine and process options.
-    fn validate_engine(&self, model: &Named, line: &CommandLine) -> Result<(), Failure> {
+    fn validate_engine(&self, line: &CommandLine) -> Result<(), Failure> {
         let on_disk = line.with("--search", "disk");
         if self.hosts.is_some() && self.processes.is_some() {
             let expected = "either --processes or --hosts";
@@ -308,16 +337,17 @@ impl CheckArguments {
         }
         let is_distributed = self.processes.is_some() || self.hosts.is_some();
         let is_in_memory = self.search.is_some_and(|engine| engine != Engine::OnDisk);
-        if is_distributed && (is_in_memory || self.covers(model)) {
+        if is_distributed && is_in_memory {
             return refuse("--search", "disk with several processes", &on_disk);
         }
-        let is_stateright = self.search == Some(Engine::Stateright);
-        if self.checkpoint.is_some() && (is_stateright || self.covers(model)) {
-            let subject = if is_stateright {
-                "--checkpoint: stateright's checker saves none"
-            } else {
-                "--checkpoint: the covering search saves none"
-            };
+        let without_checkpoints = match self.search {
+            Some(Engine::Stateright) => Some("stateright's checker"),
+            Some(Engine::Covering) => Some("the covering search"),
+            Some(Engine::Product) => Some("the product search"),
+            _ => None,
+        };
+        if let Some(search) = without_checkpoints.filter(|_| self.checkpoint.is_some()) {
+            let subject = &format!("--checkpoint: {search} saves none");
             let resumable = if self.checkpoint.as_deref().is_some_and(has_checkpoint) {
                 on_disk
             } else {
@@ -353,7 +383,7 @@ impl CheckArguments {
             return refuse(subject, "a limit of states or time, or WSL", &bounded);
         }
         self.validate_property(model, line)?;
-        self.validate_engine(model, line)?;
+        self.validate_engine(line)?;
         let bounds = self.changes.apply(model.bounds);
         if self.formulas && !self.bounds(model).refinement {
             let expected = "a comparison with the abstract protocol";
@@ -372,6 +402,7 @@ impl CheckArguments {
             );
         }
         let has_other_states = bounds != model.bounds
+            || self.check(model).checked_bounds() != self.bounds(model)
             || self.has_ordered_timers()
             || !self.without.is_empty()
             || self.term_step.is_some();

@@ -79,7 +79,7 @@ fn with_options(arguments: &CheckArguments, model: &Named, custom: &Properties) 
     text.extend(arguments.term_step.map(|step| format!(" --term-step {step}")));
     for (flag, is_given) in [
         (" --plain", arguments.mode(model) == Mode::Plain),
-        (" --recovery no", !arguments.recovery),
+        (" --recovery no", arguments.recovery == Some(false)),
         (" --formulas", arguments.formulas),
         (" --validate", arguments.validate),
     ] {

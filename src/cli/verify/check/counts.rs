@@ -4,7 +4,7 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::note;
 use crate::cli::verify::check::finished::Finished;
-use quorate_models::{Engine, count_line, covering_line, sets_line};
+use quorate_models::{Engine, count_line, covering_line, product_lines, sets_line};
 use std::path::{Path, PathBuf};
 
 /// Returns the file of recorded counts, in the source tree that this command was built from.
@@ -13,15 +13,24 @@ fn file() -> PathBuf {
 }
 
 /// Returns the lines that record the counts of a complete search.
-fn lines(finished: &Finished<'_>) -> impl Iterator<Item = String> {
+fn lines(finished: &Finished<'_>) -> Vec<String> {
     let Finished { arguments, model, outcome, .. } = finished;
+    match &outcome.product {
+        Some(product) if product.suspicion.is_none() => {
+            return product_lines(model.name, product.counts).into();
+        }
+        // The groups are unfinished, and the exact search has tested no recovery.
+        Some(_) => return Vec::new(),
+        None => {}
+    }
+
     let report = &outcome.report;
     let states = match outcome.engine {
         Engine::Covering => covering_line(model.name, report.counts.distinct),
         _ => count_line(model.name, arguments.mode(model), report.counts.distinct),
     };
     let sets = outcome.server_sets.map(|sets| sets_line(model.name, sets));
-    [states].into_iter().chain(sets)
+    [states].into_iter().chain(sets).collect()
 }
 
 /// Records the counts of a complete search.
@@ -31,7 +40,7 @@ pub(crate) fn record(finished: &Finished<'_>) -> Result<(), Failure> {
         let message = format!("{}: {error}; expected the source tree of quorate", file.display());
         Failure::new(Exit::NoInput, message)
     })?;
-    write(&file, &lines(finished).fold(text, |text, line| with_line(&text, &line)))?;
+    write(&file, &lines(finished).iter().fold(text, |text, line| with_line(&text, line)))?;
     note(&format!("counts: recorded in {}", file.display()));
     Ok(())
 }
@@ -50,7 +59,7 @@ fn with_line(text: &str, new: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::{file, with_line};
-    use quorate_models::{Mode, NAMED, count_line, covering_line, sets_line};
+    use quorate_models::{Mode, NAMED, count_line, covering_line, product_lines, sets_line};
 
     #[test]
     fn new_counts_replace_old_ones() {
@@ -65,11 +74,13 @@ mod tests {
         let text = std::fs::read_to_string(file()).expect("the records are in the source tree");
         for model in NAMED {
             let mode = model.bounds.mode(Mode::Fast);
-            let lines = [
+            let mut lines = vec![
                 model.recorded(mode).map(|states| count_line(model.name, mode, states)),
                 model.recorded_covering().map(|states| covering_line(model.name, states)),
                 model.recorded_sets().map(|sets| sets_line(model.name, sets)),
             ];
+            let product = model.recorded_product().map(|counts| product_lines(model.name, counts));
+            lines.extend(product.into_iter().flatten().map(Some));
             assert!(lines.iter().any(Option::is_some), "{} has no recorded count", model.name);
             lines.iter().flatten().for_each(|line| assert_eq!(with_line(&text, line), text));
         }

@@ -33,8 +33,9 @@ pub(crate) struct Finished<'a> {
 }
 
 impl Finished<'_> {
+    /// Returns the bounds that were checked.
     pub(crate) fn bounds(&self) -> Bounds {
-        self.arguments.bounds(self.model)
+        self.check().checked_bounds()
     }
 
     /// Returns the check, which knows the required goals and the recorded counts.

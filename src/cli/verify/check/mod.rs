@@ -4,7 +4,7 @@ pub(crate) mod arguments;
 pub(crate) mod assumptions;
 mod checkpoint;
 mod counts;
-mod covering;
+mod engine;
 mod finished;
 mod json;
 mod liveness;
@@ -12,6 +12,7 @@ pub(crate) mod not_seen;
 mod on_disk;
 #[cfg(feature = "distributed")]
 mod processes;
+mod product;
 mod progress;
 pub(crate) mod render;
 mod repeat;
@@ -118,7 +119,7 @@ impl Run<'_> {
         if let Some(checkpoint) = &checkpoint {
             check = check.checkpoint(checkpoint.clone());
         }
-        covering::must_be_possible(&check, line)?;
+        self.must_be_possible(&check)?;
         if arguments.begins_with_induction()
             && !inductive::precede(resources.threads, arguments.time_limit, &resources.stopper)?
         {
@@ -130,21 +131,16 @@ impl Run<'_> {
         let (result, verdicts) = self.repeat(first, &resources, &mut custom);
         let outcome = result.map_err(|error| self.incomplete(&error))?;
         if let Verdict::Incomplete(StopReason::Memory(limit)) = outcome.report.verdict
-            && arguments.search.is_none()
-            && !arguments.covers(model)
-            && outcome.calm.is_none()
-            && !arguments.continues
-            // Never discard the work of earlier runs unless the user asks.
-            && outcome.report.restored == 0
+            && let Some(search) = self.search_in_less_memory(&outcome)
             && !resources.stopper.is_interrupted()
         {
             let Some(pipe) = arguments.invariants.pipe() else {
                 // A checkpoint that cannot be deleted only costs space.
                 checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
-                return Err(on_disk::start_again(line, limit, begun));
+                return Err(on_disk::start_again(line, search, limit, begun));
             };
-            let why = "the search cannot move to the disk, because it would read this pipe again";
-            note(&format!("{}: {why}; use --search disk from the start", pipe.display()));
+            let why = "the search cannot begin again, because it would read this pipe again";
+            note(&format!("{}: {why}; use --search {search} from the start", pipe.display()));
         }
         let run = Run { custom: &custom, ..self.clone() };
         run.finish(&resources, outcome, verdicts, arguments.checkpoint.clone(), 1)
@@ -249,23 +245,27 @@ impl Run<'_> {
     /// Announces the start of the search.
     fn announce(&self) -> ProgressPrinter {
         let Run { arguments, model, .. } = *self;
+        let check = arguments.check(model).properties(self.custom);
         if arguments.format == Format::Human {
-            let bounds = arguments.bounds(model);
+            let bounds = check.checked_bounds();
             let subject = render::subject(model.name, &arguments.changes(), &bounds);
             note(&format!("checking {subject}"));
         }
         arguments.changes.warn_of_excess_voters(&arguments.bounds(model), self.line);
-        if arguments.check(model).properties(self.custom).calm().is_some() {
+        self.warn_of_exact_search(&check);
+        if check.calm().is_some() {
             liveness::warn_of_overridden(&arguments.bounds(model), |flag| {
                 arguments.changes.has(flag)
             });
         }
         invariants::warn_of_unchecked(self.custom.unchecked());
         if self.custom.temporal().next().is_some() {
-            // Neither the record nor the hint applies to all searches that such a formula needs.
+            // The record does not apply to all searches that such a formula needs.
             return ProgressPrinter::new(None);
         }
-        ProgressPrinter::new(arguments.check(model).recorded_states()).with_hint(self.hint())
+        ProgressPrinter::new(
+            check.recorded_states().or(check.recorded_product().map(|all| all.groups)),
+        )
     }
 
     /// Prints the report, and saves the files that the options name.
@@ -285,9 +285,11 @@ impl Run<'_> {
         let report = &mut outcome.report;
 
         // With overridden bounds, the model's required goals may be unreachable, so they are only
-        // listed.
-        let required = model.required.iter().copied();
-        report.missing = required.filter(|name| !report.reached.contains(name)).collect();
+        // listed. The product search has no goals.
+        if outcome.product.is_none() {
+            let required = model.required.iter().copied();
+            report.missing = required.filter(|name| !report.reached.contains(name)).collect();
+        }
         // A search may have taken hours, so its report comes before any error in saving these
         // files.
         let (merged, failure) = match self.save_files(report) {
@@ -322,7 +324,7 @@ impl Run<'_> {
         if arguments.update_counts {
             match report.verdict {
                 Verdict::Exhausted => counts::record(&finished)?,
-                _ => note("counts: not recorded; expected the verdict EXHAUSTED"),
+                _ => note("counts: not recorded; expected the verdict EXHAUSTED or SAFE"),
             }
         }
         failure.map_or(Ok(exit(&report.verdict, custom)), Err)
@@ -336,7 +338,8 @@ impl Run<'_> {
             matches!(&report.verdict, Verdict::Violated(found) if is_local(found.property));
         (is_open && arguments.property.is_none() && !arguments.continues && !time.is_zero()).then(
             || {
-                let check = EndToEnd::check(&arguments.bounds(model)).mode(arguments.mode(model));
+                let check = EndToEnd::check(&arguments.check(model).checked_bounds())
+                    .mode(arguments.mode(model));
                 EndToEnd::search(
                     check.ordered_timers(arguments.has_ordered_timers()),
                     resources,

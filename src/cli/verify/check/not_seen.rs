@@ -9,7 +9,7 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::finished::Finished;
-use quorate_cluster::NetworkKind;
+use quorate_cluster::{NetworkKind, Snapshots, SyncGranularity};
 use quorate_models::{BOUNDS, Bounds, Report};
 use quorate_specification::custom::Properties;
 
@@ -50,6 +50,34 @@ fn features_off(bounds: &Bounds) -> Vec<&'static str> {
         ("duplicates", bounds.duplicates > 0 || bounds.network == NetworkKind::Facts),
     ];
     features.into_iter().filter(|(_, is_on)| !is_on).map(|(name, _)| name).collect()
+}
+
+/// Returns what these bounds exclude, for a search that has no goals.
+pub(super) fn excluded_by(bounds: &Bounds) -> Vec<String> {
+    let mut excluded = vec![
+        one_more(bounds.max_term, "term"),
+        one_more(bounds.commands, "command"),
+        one_more(bounds.reads, "read"),
+    ];
+    let situations = [
+        ("crashes", bounds.crashes > 0),
+        ("pending writes", bounds.sync != SyncGranularity::Immediate),
+        ("snapshots", bounds.snapshots != Snapshots::Never),
+        ("membership changes", bounds.changes > 0),
+    ];
+    let absent = situations.into_iter().filter(|(_, is_allowed)| !is_allowed).map(|(name, _)| name);
+    excluded.extend(absent.chain(features_off(bounds)).map(str::to_owned));
+    excluded
+}
+
+/// Names the first one of something that a bound excludes.
+fn one_more(bound: u64, noun: &str) -> String {
+    match bound {
+        0 => format!("{noun}s"),
+        1 => format!("a second {noun}"),
+        2 => format!("a third {noun}"),
+        _ => format!("more than {bound} {noun}s"),
+    }
 }
 
 fn has_reached_any(report: &Report, goals: &[&str]) -> bool {

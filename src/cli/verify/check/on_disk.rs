@@ -98,12 +98,11 @@ pub(super) fn resumable(
     Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {why}; to resume, {how}: {line}"))
 }
 
-/// Replaces this process with an on-disk search, which frees all of its memory. Returns only on
-/// failure.
-pub(super) fn start_again(line: &CommandLine, limit: u64, begun: Instant) -> Failure {
+/// Replaces this process with another search, which frees all of its memory. Returns only on failure.
+pub(super) fn start_again(line: &CommandLine, search: &str, limit: u64, begun: Instant) -> Failure {
     let limit = memory(limit);
-    note(&format!("the states need more than {limit}; beginning again with --search disk"));
-    let mut line = line.with("--search", "disk");
+    note(&format!("the states need more than {limit}; beginning again with --search {search}"));
+    let mut line = line.with("--search", search);
     line.0.retain(|word| word != "--");
     let spent = begun.elapsed().as_millis().to_string();
     let start =

@@ -2,42 +2,43 @@
 
 use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{grouped, memory, seconds};
-use quorate_models::{CheckProgress, CoveringCounts, CoveringPhase, Progress};
+use quorate_models::{CheckProgress, CoveringCounts, CoveringPhase, ProductPhase, Progress};
 use std::time::Duration;
-
-/// The time after which a search is long enough for a hint.
-const LONG: Duration = Duration::from_secs(20);
 
 pub(super) struct ProgressPrinter {
     line: ProgressLine,
-    /// The expected number of states, if it is known.
+    /// The expected number of states or groups, if it is known.
     recorded: Option<u64>,
     has_begun: bool,
     has_warned: bool,
     /// The time at which the latest calm search began.
     calm_since: Duration,
-    /// A line to print once, if the search is long.
-    hint: Option<String>,
+    has_suspicion: bool,
 }
 
 impl ProgressPrinter {
     pub(super) fn new(recorded: Option<u64>) -> ProgressPrinter {
-        let (line, calm_since, hint) = (ProgressLine::new(), Duration::ZERO, None);
-        ProgressPrinter { line, recorded, has_begun: false, has_warned: false, calm_since, hint }
-    }
-
-    pub(super) fn with_hint(mut self, hint: Option<String>) -> ProgressPrinter {
-        self.hint = hint;
-        self
-    }
-
-    /// Returns the hint when the search has become long.
-    fn due_hint(&mut self, elapsed: Duration) -> Option<String> {
-        self.hint.take_if(|_| elapsed >= LONG)
+        ProgressPrinter {
+            line: ProgressLine::new(),
+            recorded,
+            has_begun: false,
+            has_warned: false,
+            calm_since: Duration::ZERO,
+            has_suspicion: false,
+        }
     }
 
     pub(super) fn show(&mut self, progress: &CheckProgress) {
-        let CheckProgress { search, phase, covering, calm_states, .. } = progress;
+        let CheckProgress { search, phase, covering, calm_states, product, .. } = progress;
+        match *product {
+            Some(ProductPhase::Deciding(property)) => self.note_suspicion(property),
+            Some(phase) => {
+                return self
+                    .line
+                    .show(search.elapsed, || describe_product(search, phase, self.recorded));
+            }
+            None => {}
+        }
         if let Some(states) = *calm_states {
             if states == 0 {
                 self.calm_since = search.elapsed;
@@ -54,6 +55,16 @@ impl ProgressPrinter {
         });
     }
 
+    fn note_suspicion(&mut self, property: &str) {
+        if !self.has_suspicion {
+            self.has_suspicion = true;
+            self.recorded = None;
+            self.line.end();
+            self.line = ProgressLine::new();
+            note(&format!("{property} fails in a group; an exact search now looks for a run"));
+        }
+    }
+
     fn show_all_states(&mut self, progress: &Progress) {
         if !self.has_begun && progress.restored > 0 {
             note(&format!("resuming with {} states", grouped(progress.restored)));
@@ -62,10 +73,6 @@ impl ProgressPrinter {
         if let Some(why) = progress.unsaved.filter(|_| !self.has_warned) {
             self.has_warned = true;
             note(&format!("--checkpoint: {why}; the search continues without new checkpoints"));
-        }
-        if let Some(hint) = self.due_hint(progress.elapsed).filter(|_| !progress.is_shortening) {
-            self.line.end();
-            note(&hint);
         }
         self.line.show(progress.elapsed, || describe(progress, self.recorded));
     }
@@ -123,9 +130,18 @@ fn describe_calm(progress: &Progress, states: u64, time: Duration) -> String {
     format!("{}: {} calm states, {rate} a second{used}", seconds(progress.elapsed), grouped(states))
 }
 
-#[test]
-fn a_long_search_gives_its_hint_once() {
-    let mut printer = ProgressPrinter::new(None).with_hint(Some("hint".into()));
-    let hints = [LONG / 2, LONG, LONG * 2].map(|elapsed| printer.due_hint(elapsed));
-    assert_eq!(hints, [None, Some("hint".into()), None]);
+/// Describes the progress of a product search.
+fn describe_product(progress: &Progress, phase: ProductPhase, recorded: Option<u64>) -> String {
+    let groups = match phase {
+        ProductPhase::Closure { tested, groups } => {
+            format!("{} of {} groups tested for closure", grouped(tested), grouped(groups))
+        }
+        ProductPhase::Groups(counts) => {
+            let of = recorded.map_or_else(String::new, |all| format!(" of {}", grouped(all)));
+            format!("{}{of} groups", grouped(counts.groups))
+        }
+        _ => String::new(),
+    };
+    let used = progress.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
+    format!("{}: {groups}{used}", seconds(progress.elapsed))
 }

@@ -24,7 +24,7 @@ use quorate_specification::properties::END_TO_END;
 use std::path::Path;
 
 /// The width of labels.
-const WIDTH: usize = 10;
+pub(super) const WIDTH: usize = 10;
 
 /// The state count above which every report states the fingerprint size. With 64 bits, the odds of
 /// missing a state would exceed 1 in 10,000.
@@ -37,7 +37,7 @@ const WELL_KNOWN: [&str; 3] = ["ElectionSafety", "LogMatching", "LeaderCompleten
 const SKIPPED: &str = "each state that a counted one covers: it differs only by fewer messages in \
     flight, or by fewer remaining faults and requests, so nothing else can happen in it";
 
-fn line(label: &str, text: &str) -> String {
+pub(super) fn line(label: &str, text: &str) -> String {
     labelled(label, WIDTH, text)
 }
 
@@ -120,6 +120,9 @@ impl Finished<'_> {
         if let Verdict::Violated(counterexample) = &self.outcome.report.verdict {
             return self.violation(counterexample);
         }
+        if let Some(text) = self.product_text() {
+            return text;
+        }
         let (verdict, colour) = self.verdict();
         // Wrapping could push the protocol that was checked out of the first line.
         let verdict =
@@ -132,6 +135,7 @@ impl Finished<'_> {
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&self.assumptions(WIDTH));
+        out.push_str(&self.suspicion());
         out.push_str(&invariants::rows(self.custom));
         out.extend(self.verdicts.iter().map(|verdict| verdict.rows(WIDTH)));
         out.push_str(&liveness::rows(&self.outcome, WIDTH));
@@ -208,7 +212,7 @@ impl Finished<'_> {
     }
 
     /// Names the checks that every state has passed.
-    fn checked(&self) -> String {
+    pub(super) fn checked(&self) -> String {
         let mut checks = vec![match self.arguments.property {
             Some(property) => format!("{property} and the assertions of servers"),
             None => {
@@ -326,7 +330,7 @@ impl Finished<'_> {
     }
 
     /// Names the limit of the process, if it has stopped the search.
-    fn process_limit(&self) -> String {
+    pub(super) fn process_limit(&self) -> String {
         let Verdict::Incomplete(StopReason::Memory(bytes)) = self.outcome.report.verdict else {
             return String::new();
         };
@@ -469,6 +473,7 @@ impl Finished<'_> {
         let bounds = self.bounds();
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
         out.push_str(&self.assumptions(WIDTH));
+        out.push_str(&self.suspicion());
         out.push_str(&line("states", &self.states()));
         out.push_str(&self.took());
         out.push_str(&self.extra());
@@ -486,7 +491,7 @@ impl Finished<'_> {
     }
 
     /// Returns commands to try next.
-    fn next_commands(&self) -> Vec<String> {
+    pub(super) fn next_commands(&self) -> Vec<String> {
         let with = |option: &str, value: &str| self.line.with(option, value).to_string();
         let saved = Path::new(COUNTEREXAMPLE);
         vec![match (&self.outcome.report.verdict, &self.arguments.save) {
@@ -572,6 +577,7 @@ impl Finished<'_> {
         let on_disk = self.line.without("--checkpoint").with("--search", "disk");
         match (self.outcome.report.on_disk, &self.folder) {
             _ if self.outcome.calm.is_some() || self.arguments.continues => vec![more.to_string()],
+            _ if self.outcome.product.is_some() => vec![more.to_string()],
             (Some(_), _) => vec![more.to_string()],
             (None, None) if self.outcome.engine != Engine::Covering => vec![on_disk.to_string()],
             (None, _) => vec![more.to_string(), on_disk.to_string()],

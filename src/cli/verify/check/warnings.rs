@@ -56,9 +56,7 @@ impl Finished<'_> {
 /// Returns the name of the smallest model that must reach a subject.
 fn smallest_model_with(subject: Subject) -> Option<&'static str> {
     let models = NAMED.iter().filter(|model| subject.is_met(model.required));
-    models
-        .min_by_key(|model| model.recorded_by_default().unwrap_or(u64::MAX))
-        .map(|model| model.name)
+    models.min_by_key(|model| model.size()).map(|model| model.name)
 }
 
 impl Finished<'_> {

@@ -61,7 +61,8 @@ const FIRST: &[&str] = &[
 ];
 
 /// The named models that are no jobs. Each needs gigabytes of memory, and minutes of the budget.
-const TOO_LARGE: [&str; 2] = ["pending-write", "pending-crash"];
+const TOO_LARGE: [&str; 4] =
+    ["pending-write", "pending-crash", "small-cluster", "small-cluster-read"];
 
 /// The cheap ones among them that find the most violations of Raft's own rules.
 const SHORT: &[&str] =
@@ -100,13 +101,14 @@ const LIVENESS: [(&str, u64, &str); 5] = [
     // Three voters and a learner: only here can a leader reach a learner, but no quorum.
     ("live-4", 5_000, "learner-reads --max-term 1 --elections 1 --reads 0 --convergence two-way"),
     ("live-learners", 1_500, "learners --convergence down"),
-    ("live-pre-vote", 2_000, "pre-vote --search covering --convergence"),
+    ("live-pre-vote", 2_000, "pre-vote --convergence"),
     ("live-medium", 5_000, "shipped-medium --convergence down"),
 ];
 
 /// Returns the row of a report that names the models which `ci` never runs.
 pub(crate) fn left_out() -> String {
-    let models = TOO_LARGE.join(" and ");
+    let [others @ .., last] = TOO_LARGE;
+    let models = format!("{} and {last}", others.join(", "));
     labelled("left out", 10, &format!("the large models {models}; try {QUORATE} check MODEL"))
 }
 

@@ -18,7 +18,7 @@ const LEADS_TO_STATES: u64 = 10_000_000;
 
 /// Estimates the CPU time of a check in milliseconds. Each set of servers needs a test of recovery.
 pub(super) fn cost(model: &Named) -> u64 {
-    let check = ModelCheck::named(model).engine(Engine::Fastest);
+    let check = ModelCheck::named(model);
     let is_covered = check.chosen_engine() == Engine::Covering;
     let states = check.recorded_states().or_else(|| model.recorded(Mode::Fast));
     let sets = model.recorded_sets().unwrap_or(0);
@@ -28,10 +28,8 @@ pub(super) fn cost(model: &Named) -> u64 {
 
 /// Checks a model, without liveness.
 pub(super) fn run(model: &Named, context: &Context) -> Outcome {
-    let check = ModelCheck::named(model).engine(Engine::Fastest).properties(&context.custom);
-    let search = if check.chosen_engine() == Engine::Covering { " --search covering" } else { "" };
-    let command = format!("{QUORATE} check {}{search}", model.name);
-    run_safety(check, &command, context)
+    let check = ModelCheck::named(model).properties(&context.custom);
+    run_safety(check, &format!("{QUORATE} check {}", model.name), context)
 }
 
 /// Checks a model without liveness, with these arguments of `quorate check`.

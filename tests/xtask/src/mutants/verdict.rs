@@ -74,7 +74,10 @@ impl Verdict {
             return Err(format!("the check ended with {code}; expected a report: {}", self.tail));
         };
         let verdict = verdict(report);
-        if ["exhausted", "count changed", "vacuous"].iter().any(|end| same_name(end, verdict)) {
+        if ["exhausted", "safe", "count changed", "vacuous"]
+            .iter()
+            .any(|end| same_name(end, verdict))
+        {
             return Ok(Pass { states: states(report) });
         }
         let property = violated(report);

@@ -85,9 +85,10 @@ pub(super) fn generated() -> Vec<Model> {
     models
 }
 
-/// Returns the named models, the smallest first.
+/// Returns the named models that an exact search can finish, the smallest first.
 pub(super) fn named() -> Vec<Model> {
-    let mut models: Vec<Model> = NAMED.iter().map(Model::of_named).collect();
+    let exact = NAMED.iter().filter(|model| !model.uses_product_by_default());
+    let mut models: Vec<Model> = exact.map(Model::of_named).collect();
     cold_sort(&mut models, |model| model.size);
     models
 }

@@ -1,0 +1,268 @@
+//! Runs a product search, lets an exact search decide its suspicion, and computes the verdict.
+//!
+//! **The promise: only a finished search passes, and only a run of the exact model fails.** The chapter
+//! in `models/checker/fast/product/mod.rs` explains the search.
+
+use crate::check::covering;
+use crate::check::limits::memory_used;
+use crate::check::search::{self, POLL_INTERVAL};
+use crate::fast::product::{Halt, Product, Tally};
+use crate::fast::{FastModel, Guide, Reductions};
+use crate::model::assumptions::Scope;
+use crate::named::Story;
+use crate::{
+    ASSERTIONS, Bounds, CheckOutcome, CheckProgress, Counts, CoveringError, Engine, Limits, Mode,
+    Options, ProductCounts, ProductError, ProductOutcome, ProductPhase, Progress, Report, SYMMETRY,
+    SearchStatus, StopReason, Verdict,
+};
+use quorate_specification::custom::Properties;
+use quorate_specification::recovery::Possibility;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Instant;
+
+/// The limits of states within which exact searches look for a run that tests the selected property.
+const WITNESS_STATES: [u64; 3] = [2_000, 100_000, 5_000_000];
+
+/// Returns what the options ask for that the product search cannot do, if there is anything.
+pub(super) fn unsupported(bounds: &Bounds, options: &Options) -> Option<&'static str> {
+    // Each field is named, so that a new option cannot be ignored.
+    let Options {
+        mode,
+        validate,
+        property,
+        extra_check,
+        goal,
+        checkpoint,
+        // The search takes these as they are, or passes them to the exact search.
+        threads: _,
+        limits: _,
+        begun: _,
+        stopper: _,
+        // The builder knows whether the user has asked for recovery. It sets the others itself.
+        recovery: _,
+        engine: _,
+        required: _,
+        recorded: _,
+        reductions: _,
+    } = options;
+
+    let requests = [
+        (bounds.mode(*mode) == Mode::Plain, "plain mode"),
+        (*validate || *property == Some(SYMMETRY), "the validation of symmetry"),
+        (property.and_then(Possibility::named).is_some(), "tests of recovery"),
+        (bounds.compares(*property) || extra_check.is_some(), "refinement"),
+        (goal.is_some(), "goals"),
+        (checkpoint.is_some(), "checkpoints"),
+    ];
+    requests.into_iter().find_map(|(is_asked, what)| is_asked.then_some(what))
+}
+
+/// A check with the product search. Its bounds are [lifted](Bounds::lifted), and nothing in its options
+/// is [`unsupported`].
+pub(super) struct ProductCheck<'a> {
+    pub(super) scope: &'a Scope,
+    pub(super) options: &'a Options,
+    /// The story of a named model, which must replay.
+    pub(super) story: Option<Story>,
+    /// The counts that the search must find.
+    pub(super) recorded: Option<ProductCounts>,
+    pub(super) watch: &'a mut dyn FnMut(&CheckProgress),
+}
+
+/// The end of one product search.
+struct Searched {
+    /// `None` if its thread has panicked.
+    result: Option<Result<(), Halt>>,
+    /// The groups that lead to a suspicion.
+    guide: Guide,
+    counts: ProductCounts,
+    /// The highest memory.
+    memory: Option<u64>,
+}
+
+impl ProductCheck<'_> {
+    /// Runs the check. After a contradiction, the caller must discard the outcome.
+    pub(super) fn run(mut self) -> Result<CheckOutcome, ProductError> {
+        if let Some(report) = self.options.refusal(&self.scope.bounds, &Properties::default()) {
+            return Ok(CheckOutcome::of(Engine::Product, report));
+        }
+
+        let begun = Instant::now();
+        let mut searched =
+            self.search(self.model().forgetting_old_votes().recording_durable_votes());
+        if searched.result == Some(Err(Halt::NeedsOldVotes)) {
+            searched = self.search(self.model());
+        }
+
+        let Searched { result, guide, counts, memory } = searched;
+        let mut product = ProductOutcome { counts, ..ProductOutcome::default() };
+        let stopped_by = self.options.stopper.reason().unwrap_or(StopReason::Interrupted);
+        let mut outcome = match result {
+            Some(Ok(())) => outcome_of(Verdict::Exhausted, counts),
+            Some(Err(Halt::Suspicion(property))) => {
+                product.suspicion = Some(property);
+                self.decide(property, guide)
+                    .map_err(|why| ProductError::Undecided(property, why))?
+            }
+            Some(Err(Halt::Stopped | Halt::Contradicted)) => {
+                outcome_of(Verdict::Incomplete(stopped_by), counts)
+            }
+            Some(Err(Halt::TooLarge)) => return Err(ProductError::TooLarge),
+            Some(Err(Halt::NotClosed)) => return Err(ProductError::NotClosed),
+            Some(Err(Halt::NeedsOldVotes)) => unreachable!("the second model forgets no votes"),
+            None => outcome_of(Verdict::Incomplete(StopReason::Panicked), counts),
+        };
+
+        if matches!(outcome.report.verdict, Verdict::Exhausted) {
+            self.confirm_pass(&mut outcome, &mut product);
+        }
+        outcome.report.elapsed = begun.elapsed();
+        outcome.report.memory = outcome.report.memory.max(memory);
+        Ok(CheckOutcome { product: Some(product), ..outcome })
+    }
+
+    /// Returns a model with all messages and all votes.
+    fn model(&self) -> FastModel {
+        let reductions = Reductions { drop_dead_messages: false, ..self.options.reductions };
+        let options = Options { reductions, ..self.options.clone() };
+        let status = SearchStatus::new(options.stopper.clone());
+        search::fast_model(self.scope, &options, &Properties::default(), None, status)
+    }
+
+    /// Searches a model on another thread, while this one reports the progress and watches the limits.
+    fn search(&mut self, model: FastModel) -> Searched {
+        let begun = Instant::now();
+        let tally = Tally::default();
+        let member_limit = self.options.limits.states;
+        let mut memory = self.observe(&tally, begun);
+
+        // Nothing is sent on this channel. It disconnects when the search ends, even by a panic.
+        let (running, ended) = mpsc::channel::<()>();
+        let joined = thread::scope(|scope| {
+            let worker = scope.spawn(|| {
+                let _running = running;
+                let mut product = Product::new(&model, &tally).with_member_limit(member_limit);
+                let result = product.run();
+                let is_suspicion = matches!(result, Err(Halt::Suspicion(_)));
+                (result, if is_suspicion { product.guide() } else { Guide::default() })
+            });
+            while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                memory = memory.max(self.observe(&tally, begun));
+            }
+            worker.join().ok()
+        });
+
+        let (result, guide) = joined.unzip();
+        if matches!(result, Some(Ok(()) | Err(Halt::Stopped))) {
+            // Freeing the tables takes seconds, and no large search needs their memory.
+            let _ = thread::Builder::new().spawn(|| drop(model));
+        }
+        Searched { result, guide: guide.unwrap_or_default(), counts: counts_of(&tally), memory }
+    }
+
+    /// Reports the progress, and stops the search at a limit. Returns the memory in use.
+    fn observe(&mut self, tally: &Tally, begun: Instant) -> Option<u64> {
+        let counts = counts_of(tally);
+        let phase = match tally.retested() {
+            0 => ProductPhase::Groups(counts),
+            tested => ProductPhase::Closure { tested, groups: counts.groups },
+        };
+        let states = Counts { distinct: counts.members, generated: 0 };
+        let progress = Progress::new(states, memory_used(), begun.elapsed());
+        (self.watch)(&CheckProgress { product: Some(phase), ..CheckProgress::of(progress) });
+
+        let stopper = &self.options.stopper;
+        let interrupt = stopper.is_interrupted().then_some(StopReason::Interrupted);
+        if let Some(reason) = interrupt.or(search::exceeded_limit(self.options, &progress, 0)) {
+            stopper.stop(reason);
+        }
+        progress.memory
+    }
+
+    /// Looks for a run that violates a property: first within the guide, and then among all states.
+    fn decide(
+        &mut self,
+        property: &'static str,
+        guide: Guide,
+    ) -> Result<CheckOutcome, CoveringError> {
+        let options = &Options { engine: Engine::Covering, recorded: None, ..self.options.clone() };
+        let phase = Some(ProductPhase::Deciding(property));
+        let watch =
+            &mut |now: &CheckProgress| (self.watch)(&CheckProgress { product: phase, ..*now });
+
+        let guided = covering::run_guided(self.scope, options, &guide, watch)?;
+        match guided.report.verdict {
+            Verdict::Violated(_) | Verdict::Incomplete(_) => Ok(guided),
+            _ => covering::run(self.scope, options, &Properties::default(), None, watch),
+        }
+    }
+
+    /// Shows that a pass is not vacuous, and compares its counts with the recorded ones.
+    fn confirm_pass(&mut self, outcome: &mut CheckOutcome, product: &mut ProductOutcome) {
+        let report = &mut outcome.report;
+        if let Some(story) = self.story {
+            let Some(goals) = story.replay_within(self.scope) else {
+                report.verdict = Verdict::Vacuous;
+                report.missing = vec![story.name];
+                return;
+            };
+            product.story = Some(story.name);
+            product.witnessed = goals;
+        }
+
+        // An exact search has goals of its own, and has left the groups unfinished.
+        if product.suspicion.is_some() {
+            return;
+        }
+        if let Some(recorded) = self.recorded
+            && recorded != product.counts
+        {
+            report.verdict = Verdict::CountChanged(recorded.groups);
+            product.changed_from = Some(recorded);
+        } else if let Err(reason) = self.witness_subject(&mut product.witnessed) {
+            report.verdict = Verdict::Incomplete(reason);
+        }
+    }
+
+    /// Adds the goals of short exact searches, until they show the subject of the selected property.
+    fn witness_subject(&mut self, goals: &mut Vec<&'static str>) -> Result<(), StopReason> {
+        let no_formulas = &Properties::default();
+        for states in WITNESS_STATES {
+            if no_formulas.missing_subject(self.options.property, goals).is_none() {
+                break;
+            }
+
+            let options = Options {
+                engine: Engine::Covering,
+                property: Some(ASSERTIONS),
+                limits: Limits { states: Some(states), ..self.options.limits },
+                stopper: self.options.stopper.follow_up(),
+                recorded: None,
+                ..self.options.clone()
+            };
+            // Without a witness, the property counts as untested.
+            let Ok(found) = covering::run(self.scope, &options, no_formulas, None, self.watch)
+            else {
+                break;
+            };
+            goals.extend(found.report.reached);
+            match found.report.verdict {
+                Verdict::Incomplete(StopReason::States(_)) => {}
+                Verdict::Incomplete(reason) => return Err(reason),
+                _ => break,
+            }
+        }
+        Ok(())
+    }
+}
+
+fn counts_of(tally: &Tally) -> ProductCounts {
+    ProductCounts { groups: tally.groups(), members: tally.members() }
+}
+
+/// Returns the outcome of a product search. It has no goals, because a goal in a group may be unreachable.
+fn outcome_of(verdict: Verdict, counts: ProductCounts) -> CheckOutcome {
+    let counts = Counts { distinct: counts.members, generated: 0 };
+    CheckOutcome::of(Engine::Product, Report { verdict, counts, ..Report::unchecked(Vec::new()) })
+}

@@ -1,0 +1,94 @@
+//! The stories that show that the models of the product search are not vacuous.
+//!
+//! Any other model must reach its goals in its search. But a goal in a group of the product search may
+//! be unreachable. So each of its models has a scenario, which must be a run within the bounds, and
+//! must reach the goals.
+
+use crate::model::assumptions::Scope;
+use crate::{PlainModel, SearchStatus, Stopper};
+use quorate_specification::{ASSERTIONS, Scenario, reachability, replay};
+use stateright::Model;
+
+/// A scenario of `tests/scenarios`, with the goals that it must reach.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Story {
+    /// The name by which `quorate replay` knows it.
+    pub(crate) name: &'static str,
+    text: &'static str,
+    goals: &'static [&'static str],
+}
+
+/// Returns the story of the model with this name and these required goals, if it has one.
+pub(super) fn of(model: &str, goals: &'static [&'static str]) -> Option<Story> {
+    macro_rules! story {
+        ($name:literal) => {{
+            let text = include_str!(concat!(env!("QUORATE_SCENARIOS"), "/", $name, ".txt"));
+            Some(Story { name: $name, text, goals })
+        }};
+    }
+
+    match model {
+        "small-cluster" => story!("write_survives_a_crash"),
+        "small-cluster-read" => story!("read_after_a_crash"),
+        _ => None,
+    }
+}
+
+impl Story {
+    /// Returns all goals that the story reaches, if it is a run of the plain model within this scope,
+    /// meets its own expectations, and reaches the required goals.
+    pub(crate) fn replay_within(&self, scope: &Scope) -> Option<Vec<&'static str>> {
+        let scenario = Scenario::parse(self.text).ok()?;
+        let run = replay(&scenario).ok()?;
+        if scenario.setup() != scope.bounds.setup() || run.as_expected().is_err() {
+            return None;
+        }
+
+        let status = SearchStatus::new(Stopper::default());
+        let model = PlainModel::new(scope.bounds, Some(ASSERTIONS), status).in_scope(scope);
+        let mut state = model.init_states().remove(0);
+        for performed in run.performed {
+            let mut enabled = Vec::new();
+            model.actions(&state, &mut enabled);
+            if !enabled.contains(&performed.action) {
+                return None;
+            }
+            state = model.next_state(&state, performed.action)?;
+        }
+
+        let reached = reachability::in_set(model.status().reached_goals());
+        let reached = Vec::from_iter(reached.map(|goal| goal.name));
+        self.goals.iter().all(|goal| reached.contains(goal)).then_some(reached)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Scope, Story};
+    use crate::{Bounds, NAMED};
+    use quorate_cluster::SyncGranularity;
+
+    #[test]
+    fn a_story_replays_only_within_its_bounds_and_with_its_goals() {
+        let models = Vec::from_iter(NAMED.iter().filter_map(|model| Some((model, model.story()?))));
+        assert_eq!(models.len(), 2);
+
+        for (model, story) in models {
+            let replays = |story: Story, bounds| story.replay_within(&Scope::new(bounds)).is_some();
+            let bounds = model.bounds;
+            assert!(replays(story, bounds), "{}", model.name);
+
+            for smaller in [
+                Bounds { max_term: 1, ..bounds },
+                Bounds { elections: 1, ..bounds },
+                Bounds { crashes: 0, ..bounds },
+                Bounds { commands: 0, ..bounds },
+                Bounds { pre_vote: false, ..bounds },
+                Bounds { sync: SyncGranularity::OneWrite, ..bounds },
+            ] {
+                assert!(!replays(story, smaller), "{smaller:?}");
+            }
+            assert!(!replays(Story { goals: &["snapshot_made"], ..story }, bounds));
+        }
+    }
+}
