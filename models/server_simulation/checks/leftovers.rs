@@ -56,7 +56,8 @@ fn leftover(world: &World, machine: &Machine) -> Option<String> {
 
 /// Returns whether the next snapshot of a server would have a value in the session of a server.
 pub(crate) fn keeps_values(machine: &Machine) -> bool {
-    let is_value = |reply: &Reply| matches!(reply, Reply::Value(_) | Reply::Values(_));
+    let is_value =
+        |reply: &Reply| matches!(reply, Reply::Value(_) | Reply::Values(_) | Reply::Scanned { .. });
     let found = machine.server().and_then(|server| {
         server.runtime.read_machine(|state| {
             let mut sessions = state.unconfirmed().map(|kept| kept.confirmation.session);
