@@ -45,7 +45,12 @@ fn both_searches_reach_the_same_servers_and_goals() {
 #[test]
 fn a_model_chooses_its_search_unless_the_option_does() {
     let mut session = Session::new("covering_default");
-    for (options, search) in [("", "covering"), ("--search dfs", "dfs")] {
+    for (options, search) in [
+        ("", "covering"),
+        ("--search dfs", "dfs"),
+        ("--plain", "dfs"),
+        ("--checkpoint saved", "dfs"),
+    ] {
         let line = format!("check shipped-small --servers 1 --format json {options}");
         let report = json(&session.run(&line));
         assert_eq!([&report["search"], &report["verdict"]], [search, "exhausted"]);

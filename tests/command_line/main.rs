@@ -25,6 +25,7 @@ mod pipes;
 mod process_limits;
 #[cfg(feature = "distributed")]
 mod processes;
+mod product;
 mod prove;
 mod replay;
 mod servers;

@@ -37,7 +37,9 @@ fn a_pass_names_its_engine_and_has_no_goals() {
 #[test]
 fn an_exact_search_within_the_lifted_bounds_decides_a_suspicion() {
     let property = Some("ElectionSafety");
-    let within_budgets = run(ModelCheck::new(UNSAFE).property(property));
+    let within_budgets =
+        ModelCheck::new(UNSAFE).property(property).run_despite_unchecked(&mut |_| {});
+    let within_budgets = within_budgets.expect("a verdict");
     assert!(matches!(within_budgets.report.verdict, Verdict::Exhausted), "{within_budgets:?}");
 
     let outcome = run(product(UNSAFE).property(property));

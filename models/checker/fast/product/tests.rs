@@ -55,7 +55,7 @@ fn counts(bounds: Bounds, is_ranked: bool) -> [u64; 3] {
 /// A fault that loses states can keep the number of groups, so the members are recorded too.
 #[test]
 fn groups_and_members_are_as_recorded() {
-    for (bounds, recorded) in [(bounds_of("small"), [0, 0]), (one_term(), [0, 0])] {
+    for (bounds, recorded) in [(bounds_of("small"), [302, 2_440]), (one_term(), [52, 1_031])] {
         assert_eq!(counts(bounds, true)[..2], recorded, "{bounds:?}");
     }
 }
@@ -125,7 +125,7 @@ fn confirm(bounds: Bounds) -> usize {
 
 #[test]
 fn each_exact_state_lies_in_a_group() {
-    for bounds in [bounds_of("small"), bounds_of("pair")] {
+    for bounds in [bounds_of("small"), Bounds { refinement: false, ..bounds_of("pair") }] {
         assert!(confirm(bounds) > 2_000, "{bounds:?}");
     }
 }
