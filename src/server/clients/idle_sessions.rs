@@ -14,57 +14,76 @@
 use super::kept_values::UNUSED;
 use crate::state_machine::{Machine, SharedStore};
 use quorate_kv::Reply;
-use quorate_peers::forwarding::{RequestId, Router, SessionCommand, Unconfirmed};
+use quorate_peers::forwarding::{Router, SessionCommand, Unconfirmed};
 use quorate_runtime::{Client, Operation, RoleName};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// The most confirmations of one check. More could fill the queue that the leader's clients need.
-const MAX_CONFIRMATIONS: usize = 256;
+/// The most confirmations at once. More could fill the queue that the leader's clients need.
+const PORTION: usize = 256;
 
-/// Compares the sessions at regular checks. Followers do that too, so a new leader loses no time.
+/// The pause before the next portion, which repeats the confirmations that have had no effect yet.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Compares the sessions at regular intervals. Followers do that too, so a new leader loses no time.
 pub(super) struct IdleSessions {
     interval: Duration,
+    next_comparison: Instant,
     next_check: Instant,
-    /// The sessions with replies at the last check.
+    /// The sessions with replies at the last comparison.
     previous: BTreeSet<Unconfirmed>,
+    /// The sessions with values that are unchanged since the comparison before that.
+    idle: Vec<Unconfirmed>,
 }
 
 impl IdleSessions {
     pub(super) fn new(request_timeout: Duration, now: Instant) -> IdleSessions {
-        IdleSessions { interval: 2 * request_timeout, next_check: now, previous: BTreeSet::new() }
+        IdleSessions {
+            interval: 2 * request_timeout,
+            next_comparison: now,
+            next_check: now,
+            previous: BTreeSet::new(),
+            idle: Vec::new(),
+        }
     }
 
-    /// Confirms the idle sessions with values, if a check is due and this server leads.
+    /// Confirms a portion of the idle sessions, if a check is due and this server leads.
     pub(super) fn check(&mut self, client: &Client<Machine>, now: Instant) {
         if now < self.next_check {
             return;
         }
         // This thread serves clients, so it tries again later rather than wait for the driver.
-        let Some(idle) = client.try_read_machine(|machine| self.find_idle(machine)) else { return };
-        self.next_check = now + self.interval;
-
-        if idle.is_empty() || client.status().role != RoleName::Leader {
+        if client.try_read_machine(|machine| self.update(machine, now)).is_none() {
             return;
         }
-        for confirmation in idle {
-            // If the command fails, the next check proposes it again.
-            let command = SessionCommand::Once(confirmation, UNUSED);
-            let _ = client.request(Operation::Write(command.into()));
+        if self.idle.is_empty() {
+            self.next_check = self.next_comparison;
+            return;
+        }
+
+        self.next_check = now + PAUSE;
+        if client.status().role == RoleName::Leader {
+            for session in self.idle.iter().take(PORTION) {
+                let command = SessionCommand::Once(session.confirmation, UNUSED);
+                let _ = client.request(Operation::Write(command.into()));
+            }
         }
     }
 
-    /// Returns a confirmation for each session with values that is unchanged since the last check.
-    fn find_idle(&mut self, machine: &Machine) -> Vec<RequestId> {
+    /// Forgets the idle sessions that were confirmed or used, and finds new ones if that is due.
+    fn update(&mut self, machine: &Machine, now: Instant) {
         let current: BTreeSet<Unconfirmed> = machine.unconfirmed().collect();
-        let idle = current
-            .intersection(&self.previous)
-            .map(|session| session.confirmation)
-            .filter(|id| machine.kept_replies(id.session).any(may_have_values))
-            .take(MAX_CONFIRMATIONS)
-            .collect();
+        if now < self.next_comparison {
+            self.idle.retain(|session| current.contains(session));
+            return;
+        }
+
+        let has_values = |session: &&Unconfirmed| {
+            machine.kept_replies(session.confirmation.session).any(may_have_values)
+        };
+        self.idle = current.intersection(&self.previous).filter(has_values).copied().collect();
         self.previous = current;
-        idle
+        self.next_comparison = now + self.interval;
     }
 }
 

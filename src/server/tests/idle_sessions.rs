@@ -1,8 +1,8 @@
 //! The leader removes the values from sessions that are no longer used.
 
 use crate::threadless::{SECOND, Threadless};
-use quorate_kv::Command;
 use quorate_kv::resp::Value;
+use quorate_kv::{Command, Condition};
 use quorate_peers::forwarding::{RequestId, SessionCommand};
 use quorate_runtime::{Operation, StateMachine};
 use quorate_server::Machine;
@@ -80,4 +80,28 @@ fn the_session_of_a_client_keeps_its_value() {
 
     assert_eq!(idle(&mut single, 10 * TIMEOUT), 0);
     assert_eq!(single.ask(&client, &write), [Value::bulk(SECRET)]);
+}
+
+#[test]
+fn more_sessions_than_one_portion_lose_their_values_in_time() {
+    let mut single = Threadless::start();
+    let client = single.connect();
+    single.ask(&client, "SET k other");
+    let kept = single.server.client().read_machine(|machine| machine.unconfirmed().next());
+    let first = kept.flatten().expect("it keeps the reply").confirmation.session;
+
+    for session in (first + 2..).step_by(2).take(600) {
+        let (key, value) = ("k".into(), SECRET.into());
+        let set = Command::Set { key, value, condition: Condition::Always, get: true };
+        let id = RequestId { session, number: 1, received: 0 };
+        for command in [SessionCommand::Register, SessionCommand::Once(id, set)] {
+            single.server.client().request(Operation::Write(command.into())).expect("accepted");
+        }
+        single.settle();
+    }
+    single.ask(&client, "DEL k");
+    assert!(snapshot_has_secret(&single));
+
+    assert_eq!(idle(&mut single, 4 * TIMEOUT + 2), 600);
+    assert!(!snapshot_has_secret(&single));
 }
