@@ -24,6 +24,19 @@ fn reports_claim_no_more_than_was_checked() {
 }
 
 #[test]
+fn commands_without_room_in_the_log_are_not_seen() {
+    let mut session = Session::new("product_not_seen");
+    for (options, row) in [
+        ("--max-log 1", "a second term, commands, reads,"),
+        ("--commands 2", "a second term, a second command, reads,"),
+        ("--transfers 1", "a second command, reads, a second transfer,"),
+    ] {
+        let run = session.run(&format!("{CHECK} {options}"));
+        assert!(run.stdout.contains(row), "{options}: {}", run.stdout);
+    }
+}
+
+#[test]
 fn json_has_the_lifted_bounds_and_neither_states_nor_goals() {
     let report = json(&Session::new("product_json").run(&format!("{CHECK} --format json")));
     assert_eq!([&report["verdict"], &report["search"]], ["safe", "product"]);

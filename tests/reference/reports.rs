@@ -45,6 +45,7 @@ fn check_and_coverage() {
     let mut samples = vec![
         check("pair", 0),
         check("pair --search covering", 0),
+        check("small --servers 2 --search product", 0),
         check(&mine, 0),
         check("small --servers 1 --continue", 0),
         check("small --servers 1 --convergence", 0),

@@ -10,12 +10,12 @@
 use quorate_models::ProcessLimit;
 use std::env;
 use std::ffi::OsStr;
+use std::process::Command;
 
 /// The variable that the allocator reads.
 const TUNABLES: &str = "GLIBC_TUNABLES";
 /// The variable that marks the second start. `GLIBC_TUNABLES` cannot: glibc removes it for a program
 /// with a file capability or a setgid bit, which would then execute itself forever.
-#[cfg(all(target_os = "linux", target_env = "gnu"))]
 const SECOND_START: &str = "QUORATE_SECOND_START";
 /// The value that requests pages of 2 MiB instead of 4 KiB.
 const HUGE_PAGES: &str = "glibc.malloc.hugetlb=1";
@@ -70,6 +70,13 @@ pub(crate) fn share_memory() {
     }
 }
 
+/// Lets another search choose its own settings, unless the present ones are the user's.
+pub(crate) fn forget_settings(command: &mut Command) {
+    if env::var_os(SECOND_START).is_some() {
+        command.env_remove(TUNABLES).env_remove(SECOND_START);
+    }
+}
+
 fn is_useful(policy: &str, tunables: Option<&OsStr>) -> bool {
     policy.contains("[madvise]") && tunables.is_none()
 }
@@ -85,7 +92,7 @@ fn start_again(tunables: &str) {
         return;
     }
     let Ok(program) = env::current_exe() else { return };
-    let mut again = std::process::Command::new(program);
+    let mut again = Command::new(program);
     if let Some(name) = arguments.next() {
         again.arg0(name);
     }

@@ -11,6 +11,8 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(3_600);
 /// The verdict of a complete search without a violation.
 const EXHAUSTED: &str = "exhausted";
+/// The verdict of a complete product search.
+const SAFE: &str = "safe";
 /// The verdict of such a search if its counts differ from the recorded ones.
 pub(crate) const COUNT_CHANGED: &str = "count changed";
 
@@ -22,8 +24,8 @@ pub(crate) struct Checker {
 /// The result of a check, and its cost.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Checked {
-    /// The length of the longest path.
-    pub(crate) depth: u64,
+    /// The length of the longest path. The product search has none.
+    pub(crate) depth: Option<u64>,
     /// The maximum resident memory in bytes, if the system reports it.
     pub(crate) peak_memory: Option<u64>,
     /// The CPU time of all threads, if the system reports it.
@@ -82,11 +84,14 @@ impl Checked {
             .map_err(|error| format!("report: {error}; expected a JSON object"))?;
         let text = |name: &str| report[name].as_str().unwrap_or_default().to_owned();
         let (verdict, stopped_by) = (text("verdict"), text("stopped_by"));
-        if verdict != EXHAUSTED {
+        if verdict != EXHAUSTED && verdict != SAFE {
             let by = if stopped_by.is_empty() { stopped_by } else { format!(" by {stopped_by}") };
             return Err(format!("verdict {verdict:?}{by}; expected {EXHAUSTED:?}"));
         }
-        let depth = report["depth"].as_u64().ok_or("report: no number \"depth\"")?;
+        let depth = report["depth"].as_u64();
+        if depth.is_none() && verdict == EXHAUSTED {
+            return Err("report: no number \"depth\"".to_owned());
+        }
         Ok(Checked { depth, peak_memory: report["peak_memory_bytes"].as_u64(), cpu_seconds })
     }
 }
@@ -111,7 +116,8 @@ mod tests {
 
     #[test]
     fn the_report_of_a_complete_search_has_its_cost() {
-        let expected = Checked { depth: 3, peak_memory: Some(4_096), cpu_seconds: Some(0.25) };
+        let expected =
+            Checked { depth: Some(3), peak_memory: Some(4_096), cpu_seconds: Some(0.25) };
         assert_eq!(Checked::parse(&report("exhausted", "null"), Some(0.25)), Ok(expected));
     }
 

@@ -1,6 +1,6 @@
 //! `cargo xtask models`: checks the named models and writes `models/README.md`.
 //!
-//! A depth-first and a covering search run with two threads, each if the model has a recorded count
+//! A product, a depth-first and a covering search run, each if the model has a recorded count
 //! for it. The last of them gives the memory. For models that are small enough, a
 //! breadth-first search with one thread finds the depth, which is the greatest distance of a state
 //! from the initial state. All searches must find their recorded counts.
@@ -13,6 +13,7 @@ use std::path::PathBuf;
 const NAME: &str = "models/README.md";
 const DEPTH_FIRST: [&str; 4] = ["--search", "dfs", "--threads", "2"];
 const COVERING: [&str; 4] = ["--search", "covering", "--threads", "2"];
+const PRODUCT: [&str; 2] = ["--search", "product"];
 const BREADTH_FIRST: [&str; 4] = ["--search", "bfs", "--threads", "1"];
 /// The maximum number of distinct states for a breadth-first search.
 const MAX_STATES_FOR_DEPTH: u64 = 5_000_000;
@@ -73,7 +74,7 @@ fn write(wanted: &[String]) -> Result<bool, String> {
 fn how_to_record(name: &str) -> String {
     format!(
         "{name}: all named models hold; after you have explained the change, run: \
-         quorate check {name} --update-counts, with --search dfs and with --search covering"
+         quorate check {name} --update-counts, with each --search that counts.txt records for it"
     )
 }
 
@@ -97,11 +98,12 @@ fn measure(checker: &Checker, named: &Named) -> Result<Cost, String> {
     };
     let all = recorded(named).map(|_| memory(&DEPTH_FIRST)).transpose()?;
     let covering = named.recorded_covering().map(|_| memory(&COVERING)).transpose()?;
+    let product = named.recorded_product().map(|_| memory(&PRODUCT)).transpose()?;
     let depth = match recorded(named) {
-        Some(..=MAX_STATES_FOR_DEPTH) => Some(check(&BREADTH_FIRST)?.depth),
+        Some(..=MAX_STATES_FOR_DEPTH) => check(&BREADTH_FIRST)?.depth,
         _ => None,
     };
-    Ok(Cost::new(depth, covering.or(all)))
+    Ok(Cost::new(depth, covering.or(all).or(product)))
 }
 
 #[cfg(test)]

@@ -15,13 +15,8 @@ fn file() -> PathBuf {
 /// Returns the lines that record the counts of a complete search.
 fn lines(finished: &Finished<'_>) -> Vec<String> {
     let Finished { arguments, model, outcome, .. } = finished;
-    match &outcome.product {
-        Some(product) if product.suspicion.is_none() => {
-            return product_lines(model.name, product.counts).into();
-        }
-        // The groups are unfinished, and the exact search has tested no recovery.
-        Some(_) => return Vec::new(),
-        None => {}
+    if let Some(product) = &outcome.product {
+        return product_lines(model.name, product.counts).into();
     }
 
     let report = &outcome.report;

@@ -30,11 +30,18 @@ impl Run<'_> {
         let is_replaced = self.model.uses_product_by_default()
             && self.arguments.search.is_none()
             && check.chosen_engine() != Engine::Product;
-        if is_replaced {
-            let why = self.why_not_product(check);
-            let why = why.as_deref().map_or("these options need an exact search", without_remedy);
-            note(&format!("{why}; an exact search of {} may not finish", self.model.name));
+        if !is_replaced {
+            return;
         }
+
+        let risk = format!("an exact search of {} may not finish", self.model.name);
+        note(&match self.why_not_product(check) {
+            Some(why) => format!("{}; {risk}", without_remedy(&why)),
+            None => {
+                let lifted = self.line.with("--search", "product");
+                format!("the product search counts no faults or timeouts; {risk}; try {lifted}")
+            }
+        });
     }
 
     fn why_not_product(&self, check: &ModelCheck) -> Option<String> {

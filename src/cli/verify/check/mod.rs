@@ -322,7 +322,12 @@ impl Run<'_> {
         };
         let report = &finished.outcome.report;
         if arguments.update_counts {
+            // After a suspicion, the groups are unfinished, and the exact search tests no recovery.
+            let product = finished.outcome.product.as_ref();
             match report.verdict {
+                _ if product.is_some_and(|product| product.suspicion.is_some()) => {
+                    note("counts: not recorded; expected a product search without a suspicion");
+                }
                 Verdict::Exhausted => counts::record(&finished)?,
                 _ => note("counts: not recorded; expected the verdict EXHAUSTED or SAFE"),
             }

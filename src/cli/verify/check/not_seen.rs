@@ -54,16 +54,26 @@ fn features_off(bounds: &Bounds) -> Vec<&'static str> {
 
 /// Returns what these bounds exclude, for a search that has no goals.
 pub(super) fn excluded_by(bounds: &Bounds) -> Vec<String> {
+    // The log of each leader also has its no-op.
+    let room = bounds.max_term.saturating_mul(bounds.max_log - 1);
+    let changes = bounds.changes.min(room);
     let mut excluded = vec![
         one_more(bounds.max_term, "term"),
-        one_more(bounds.commands, "command"),
+        one_more(bounds.commands.min(room), "command"),
         one_more(bounds.reads, "read"),
     ];
+    // Features that are off follow below.
+    for (bound, noun) in [(changes, "membership change"), (bounds.transfers, "transfer")] {
+        if bound > 0 {
+            excluded.push(one_more(bound, noun));
+        }
+    }
+
     let situations = [
         ("crashes", bounds.crashes > 0),
         ("pending writes", bounds.sync != SyncGranularity::Immediate),
         ("snapshots", bounds.snapshots != Snapshots::Never),
-        ("membership changes", bounds.changes > 0),
+        ("membership changes", changes > 0),
     ];
     let absent = situations.into_iter().filter(|(_, is_allowed)| !is_allowed).map(|(name, _)| name);
     excluded.extend(absent.chain(features_off(bounds)).map(str::to_owned));

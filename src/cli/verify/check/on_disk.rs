@@ -6,9 +6,9 @@
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::open_files::raise_limit;
-use crate::cli::shell::program;
 use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::memory;
+use crate::cli::shell::{allocator, program};
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::checkpoint::Subject;
 use quorate_models::ProcessLimit;
@@ -105,8 +105,10 @@ pub(super) fn start_again(line: &CommandLine, search: &str, limit: u64, begun: I
     let mut line = line.with("--search", search);
     line.0.retain(|word| word != "--");
     let spent = begun.elapsed().as_millis().to_string();
-    let start =
-        |mut command: Command| program::replace_with(command.args(&line.0).env(SPENT, spent));
+    let start = |mut command: Command| {
+        allocator::forget_settings(&mut command);
+        program::replace_with(command.args(&line.0).env(SPENT, spent))
+    };
     let (Ok(error) | Err(error)) = program::command().map(start);
     Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}; try {line}"))
 }

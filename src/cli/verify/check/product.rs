@@ -32,7 +32,7 @@ impl Finished<'_> {
         }
         let subject = render::subject(self.model.name, &self.arguments.changes(), &self.bounds());
         out.push_str(&line("model", &subject));
-        out.push_str(&line("checked", &format!("{}; not recovery after faults", self.checked())));
+        out.push_str(&line("checked", &self.checked()));
         out.push_str(&self.assumptions(WIDTH));
         out.push_str(&invariants::rows(self.custom));
         out.push_str(&self.suspicion());
@@ -96,7 +96,7 @@ impl Finished<'_> {
         }
     }
 
-    fn safety_holds(&self) -> String {
+    pub(super) fn safety_holds(&self) -> String {
         let selection = self.arguments.property;
         let count = PROPERTIES.iter().filter(|property| property.is_selected(selection)).count();
         match selection {
@@ -143,10 +143,11 @@ impl Finished<'_> {
         let covering = self.line.with("--search", "covering").to_string();
         match report.verdict {
             Verdict::Vacuous => vec![format!("{QUORATE} replay {}", report.missing.join(" "))],
-            // The lifted bounds can have infinitely many groups.
+            // The lifted bounds can have infinitely many groups. A model that is made for this
+            // search has them already.
             Verdict::Incomplete(
                 StopReason::Time(_) | StopReason::States(_) | StopReason::Memory(_),
-            ) if product.suspicion.is_none() => {
+            ) if product.suspicion.is_none() && !self.model.uses_product_by_default() => {
                 self.next_commands().into_iter().take(1).chain([covering]).collect()
             }
             _ => self.next_commands().into_iter().take(1).collect(),

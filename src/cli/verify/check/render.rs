@@ -16,7 +16,7 @@ use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots, SyncGranularity};
 use quorate_models::{
     ANY, BOUNDS, Bounds, CheckOutcome, Counterexample, Counts, Engine, Mode, ModelCheck, NAMED,
-    ProcessLimit, StopReason, Verdict,
+    Named, ProcessLimit, StopReason, Verdict,
 };
 use quorate_specification::PROPERTIES;
 use quorate_specification::Subject;
@@ -164,6 +164,7 @@ impl Finished<'_> {
             Verdict::Exhausted => {
                 let holds = match self.arguments.property {
                     Some(property) => format!("{property} holds"),
+                    None if self.outcome.product.is_some() => self.safety_holds(),
                     None => "every property holds".to_owned(),
                 };
                 let states = match self.outcome.covering {
@@ -222,6 +223,9 @@ impl Finished<'_> {
         }];
         if self.outcome.report.recoveries.is_some() {
             checks.push("recovery after faults".to_owned());
+        }
+        if self.outcome.product.is_some() {
+            checks.push("not recovery after faults".to_owned());
         }
         if self.outcome.report.exercised.is_some() {
             checks.push("refinement of the abstract protocol".to_owned());
@@ -532,7 +536,9 @@ impl Finished<'_> {
         }
 
         let index = NAMED.iter().position(|model| model.name == self.model.name).unwrap_or(0);
-        let Some(next) = NAMED.get(index + 1) else {
+        // The product search checks no formulas, and no exact one finishes its models.
+        let suits = |model: &&Named| self.custom.is_empty() || !model.uses_product_by_default();
+        let Some(next) = NAMED[index + 1..].iter().find(suits) else {
             return format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}");
         };
         let files = self.arguments.invariants.option();
