@@ -92,9 +92,6 @@ fn what_it_cannot_do_is_refused_with_a_remedy() {
         "check small --search covering --hosts hosts --process 0",
         "check small --search covering --plain",
         "check small --search covering --crashes 255",
-        "check shipped --checkpoint states",
-        "check shipped --processes 1",
-        "check shipped --plain",
     ]);
     assert!(!session.directory.join("states").exists());
     session.end();

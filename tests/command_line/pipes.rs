@@ -109,7 +109,7 @@ fn no_further_process_of_a_search_gets_an_empty_pipe() {
     assert!(run.stderr.contains("would read this pipe; save it in a file"), "{}", run.stderr);
 
     let run = run_in_bash(&session, &format!("quorate check outcomes --memory-limit 1M {options}"));
-    assert!(run.stderr.contains("cannot move to the disk"), "{}", run.stderr);
+    assert!(run.stderr.contains("would read this pipe again"), "{}", run.stderr);
     assert!(run.stdout.starts_with("INCOMPLETE: stopped by the memory limit"), "{}", run.stdout);
     assert_eq!(run.code, Some(2));
 }

@@ -474,8 +474,9 @@ mod tests {
     #[test]
     fn every_model_runs_or_is_named_and_inductive_checks_come_early() {
         let names: Vec<&str> = Job::all().iter().map(|job| job.name).collect();
+        let left_out = super::job::left_out();
         for model in NAMED {
-            let is_left_out = super::job::left_out().contains(model.name);
+            let is_left_out = left_out.split([' ', ',', ';', '\n']).any(|word| word == model.name);
             assert_ne!(names.contains(&model.name), is_left_out, "{}", model.name);
         }
         let early: Vec<_> = names.iter().take_while(|name| **name != "smoke").collect();
