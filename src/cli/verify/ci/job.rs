@@ -57,6 +57,7 @@ const FIRST: &[&str] = &[
     "learners-4",
     "learner-reads",
     "slow-reads",
+    "elections",
     "servers",
 ];
 

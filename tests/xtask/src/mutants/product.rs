@@ -11,8 +11,8 @@ const SUSPECTED: &[(&str, &str, &str)] = &[
     ("VoteOnce", "vote_twice_in_a_term", "small --commands 0"),
     ("TermMonotonic", "restart_with_an_empty_disk", "small --commands 0"),
     ("LeaderVotes", "lead_without_counting_the_own_vote", "small"),
-    ("ElectionSafety", "vote_twice_in_a_term", "small --commands 0"),
-    ("LogTerms", "obey_a_leader_of_an_older_term", "elections"),
+    ("ElectionSafety", "vote_twice_in_a_term", "small --commands 0 --sync at-once"),
+    ("LogTerms", "store_entries_without_their_term", "small"),
     (
         "LeaderAppendOnly",
         "let_a_leader_accept_entries",
