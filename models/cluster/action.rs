@@ -178,6 +178,25 @@ impl Action {
         })
     }
 
+    /// Returns the server that takes a step or restarts. A fault of the network has none.
+    #[doc(hidden)]
+    pub const fn server(&self) -> Option<ServerId> {
+        match self {
+            Action::Deliver(envelope) | Action::Duplicate(envelope) => Some(envelope.to),
+            Action::ElectionTimeout(server)
+            | Action::HeartbeatTimeout(server)
+            | Action::Sync { server, .. }
+            | Action::Crash { server, .. }
+            | Action::Propose { server, .. }
+            | Action::Read { server, .. }
+            | Action::Change { server, .. }
+            | Action::Transfer { server, .. }
+            | Action::Compact { server, .. }
+            | Action::Wipe(server) => Some(*server),
+            Action::Drop(_) | Action::Cut { .. } | Action::Heal => None,
+        }
+    }
+
     /// Returns the kind of this action.
     pub const fn kind(&self) -> ActionKind {
         match self {

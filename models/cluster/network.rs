@@ -1,6 +1,6 @@
 //! The network between the servers.
 
-use crate::Envelope;
+use crate::{Action, Envelope};
 use quorate_core::ServerId;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -89,4 +89,16 @@ impl Network {
         }
         true
     }
+}
+
+/// Adapts a run of a network of facts to any other one: each delivery of a message but the last
+/// becomes a duplicate, which leaves the message in flight.
+pub fn with_duplicates(actions: &[Action]) -> Vec<Action> {
+    let adapt = |(position, action): (usize, &Action)| match action {
+        Action::Deliver(envelope) if actions[position + 1..].contains(action) => {
+            Action::Duplicate(envelope.clone())
+        }
+        _ => action.clone(),
+    };
+    actions.iter().enumerate().map(adapt).collect()
 }

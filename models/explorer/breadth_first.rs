@@ -75,7 +75,7 @@ fn choices() -> Choices {
     let mut choices = Choices::all();
     choices.sync = SyncGranularity::WholeQueue;
     choices.ask_anyone = false;
-    for kind in [ActionKind::Duplicate, ActionKind::Drop, ActionKind::Cut] {
+    for kind in [ActionKind::Duplicate, ActionKind::Drop, ActionKind::Cut, ActionKind::Heal] {
         choices.offer(kind, false);
     }
     choices

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// The relative frequencies of the kinds of actions. Faults are rare, so that the cluster commits
 /// entries. Each run scales the weights at random.
-const WEIGHTS: [(ActionKind, u32); 10] = [
+const WEIGHTS: [(ActionKind, u32); 9] = [
     (ActionKind::Deliver, 100),
     (ActionKind::Sync, 60),
     (ActionKind::Propose, 8),
@@ -17,7 +17,6 @@ const WEIGHTS: [(ActionKind, u32); 10] = [
     (ActionKind::Duplicate, 2),
     (ActionKind::Crash, 2),
     (ActionKind::Compact, 2),
-    (ActionKind::Heal, 4),
 ];
 
 /// The same for the requests of operators.

@@ -1,11 +1,11 @@
 //! The shared state of a search for actions that lead from one step of a run to a goal.
 //!
 //! Several threads search with different strategies. They report their progress here, and stop when
-//! the search is over.
+//! the search is over. **No strategy heals a cut,** so a server that is cut off stays so.
 
 use crate::target::Target;
 use quorate_cluster::notation::Notation;
-use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
+use quorate_cluster::{Action, Cluster, NetworkKind, Setup, with_duplicates};
 use quorate_specification::{
     CheckedCluster, Scenario, Transition, abridged_frames, guarded, reachability,
 };
@@ -153,15 +153,8 @@ impl Search {
     ///
     /// The actions may come from a network in which delivered messages stay in flight.
     pub fn offer(&self, actions: &[Action]) -> bool {
-        let is_repeated = |place: usize| actions[place + 1..].contains(&actions[place]);
         let keeps_messages = self.setup.network == NetworkKind::Facts;
-        let adapted = actions.iter().enumerate().map(|(place, action)| match action {
-            Action::Deliver(envelope) if !keeps_messages && is_repeated(place) => {
-                Action::Duplicate(envelope.clone())
-            }
-            _ => action.clone(),
-        });
-        let adapted: Vec<Action> = adapted.collect();
+        let adapted = if keeps_messages { actions.to_vec() } else { with_duplicates(actions) };
         let path = self.minimise(adapted).filter(|_| !self.is_cancelled.load(Ordering::Relaxed));
         let Some(path) = path else { return false };
         let mut found = self.found.lock().unwrap_or_else(PoisonError::into_inner);

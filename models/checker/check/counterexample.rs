@@ -1,13 +1,13 @@
 //! Counterexamples: the actions that lead to a violation, in text notation.
 
-use crate::Bounds;
+use crate::InitialState;
 use crate::model::symmetry::{SYMMETRY, SymmetryCheck};
-use quorate_cluster::{Action, Cluster, Permute, Setup};
+use quorate_cluster::{Action, Permute, Setup};
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::PropertyInfo;
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{
-    ExtraCheck, Refinement, Transition, Violation, describe, guarded, properties, script_with,
+    ExtraCheck, Refinement, Transition, Violation, describe, guarded, properties,
 };
 
 /// A violation of a property.
@@ -39,7 +39,7 @@ impl Counterexample {
     /// Repeats a path on the core and describes it. `extra_check` and `custom` must be those of
     /// the search. Adds the reason of a failed assertion, of an asymmetry, or of a failed recovery.
     pub(crate) fn of_path(
-        bounds: &Bounds,
+        initial: &InitialState,
         violation: Violation,
         actions: &[Action],
         is_shortest: bool,
@@ -47,8 +47,8 @@ impl Counterexample {
         custom: &Properties,
     ) -> Counterexample {
         let Violation { property, mut why } = violation;
-        let setup = bounds.setup();
-        let mut cluster = Cluster::new(&setup);
+        let setup = initial.setup;
+        let mut cluster = initial.cluster.clone();
         let mut refinement = Refinement::new(&cluster);
         let mut steps = Vec::new();
         for action in actions {
@@ -78,7 +78,7 @@ impl Counterexample {
         if let Some(possibility) = Possibility::named(property) {
             why = possibility.check(&setup, &cluster).err().map_or(why, |violation| violation.why);
         }
-        let script = script_with(&setup, &actions[..steps.len()], property, custom);
+        let script = initial.script(&actions[..steps.len()], property, custom);
         Counterexample { property, why, steps, is_shortest, script }
     }
 }

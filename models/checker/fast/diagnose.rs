@@ -92,7 +92,7 @@ impl ProtocolModel for FastModel {
             checks_refinement: checks.refinement,
             extra_check: checks.extra.as_deref(),
         };
-        let (actions, mut cluster) = match criteria.explain(&self.steps.bounds, path.collect()) {
+        let (actions, mut cluster) = match criteria.explain(&self.steps.scope, path.collect()) {
             Explanation::Violated(found) => return found,
             Explanation::Passed { actions, end } => (actions, end),
         };

@@ -85,7 +85,8 @@ impl FastModel {
             return None;
         }
 
-        let sent = mem::take(&mut effects.send);
+        let mut sent = mem::take(&mut effects.send);
+        sent.retain(|reply| !steps.scope.initial.is_cut(reply));
         let timers = mem::take(&mut effects.timers);
         let begins_period =
             steps.scope.has_ordered_timers && timers.election && state.role.is_leader();

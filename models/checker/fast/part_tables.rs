@@ -95,6 +95,8 @@ pub(super) struct PartTables {
     pub(super) forgets_recently_heard: bool,
     /// The kinds of messages that are never dropped, as bits. It is set before the first part too.
     pub(super) kept_messages: u8,
+    /// The number of requests before the initial state. Actions count theirs from there.
+    pub(super) earlier_requests: u64,
     /// These entries are large, and up to half of the slots of a table are empty.
     servers: Interner<Box<ServerPart>>,
     messages: Interner<MessagePart>,
@@ -124,6 +126,7 @@ impl PartTables {
             requested_changes,
             forgets_recently_heard,
             kept_messages: 0,
+            earlier_requests: 0,
             servers: Interner::default(),
             messages: Interner::default(),
             endpoints: Endpoints::new(),
@@ -434,13 +437,18 @@ impl PartTables {
         self.requested_changes.after(self.server(server).server.state.configuration(), &ids)
     }
 
+    /// Returns the id of a request, given its number in the search.
+    pub(super) const fn request(&self, number: u64) -> RequestId {
+        RequestId(self.earlier_requests + number)
+    }
+
     /// Returns the action of the cluster that an action in a state stands for.
     pub(super) fn action(&self, state: &FastState, action: FastAction) -> Action {
         let FastAction { kind, argument, .. } = action;
         let server = self.server(state.acting(action)).server.state.id;
         let writes = argument as usize;
         let envelope = || self.message(action.message()).envelope.clone();
-        let request = RequestId(u64::from(argument));
+        let request = self.request(u64::from(argument));
 
         match kind {
             ActionKind::ElectionTimeout => Action::ElectionTimeout(server),

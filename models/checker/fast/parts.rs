@@ -51,10 +51,14 @@ pub(super) struct Ghost {
 }
 
 impl Ghost {
-    /// Returns the ghost state of a cluster that has never run.
+    /// Returns the ghost state of the cluster in which a search begins.
     pub(super) fn initial(cluster: &Cluster, has_refinement: bool) -> Ghost {
-        let refinement = has_refinement.then(|| Refinement::new(cluster));
-        Ghost { refinement, ..Ghost::default() }
+        Ghost {
+            history: cluster.history.clone(),
+            clients: cluster.clients.clone(),
+            refinement: has_refinement.then(|| Refinement::new(cluster)),
+            periods: Periods::default(),
+        }
     }
 }
 

@@ -7,7 +7,8 @@ use super::remembered_steps::StepResult;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
 use super::summary::place_of;
-use crate::{ANY, Bounds};
+use crate::ANY;
+use crate::model::assumptions::Scope;
 use quorate_cluster::ActionKind;
 use rustc_hash::FxBuildHasher;
 use std::hash::BuildHasher;
@@ -111,11 +112,11 @@ pub(super) struct MessageFilter {
 }
 
 impl MessageFilter {
-    pub(super) fn new(bounds: &Bounds, drops: bool) -> MessageFilter {
+    pub(super) fn new(scope: &Scope, drops: bool) -> MessageFilter {
         MessageFilter {
             rule: drops.then_some(is_dead),
-            max_crashes: bounds.crashes,
-            every_reply_counts: bounds.every_reply_counts(),
+            max_crashes: scope.bounds.crashes,
+            every_reply_counts: scope.every_reply_counts(),
             recent: RecentAnswers::new(DECISION_CACHE_BITS),
             has_read_more: AtomicBool::new(false),
         }

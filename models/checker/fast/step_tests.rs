@@ -6,7 +6,7 @@ use crate::BudgetUse;
 use crate::model::assumptions::{Assumption, Contradiction};
 use crate::model::atomic_step::{AtomicStep, PerformedAction};
 use quorate_cluster::{Action, Cluster, Command, Server, State};
-use quorate_core::{Input, RequestId, Role, ServerSet};
+use quorate_core::{Input, Role, ServerSet};
 use quorate_specification::assumptions::{Stepped, leader_inputs, remove_refused};
 use quorate_specification::guarded;
 
@@ -18,7 +18,8 @@ impl Steps {
         let setup = &self.parts.setup;
         let choices = &self.bounds.choices(&BudgetUse::default());
         let refuses = |state: State| {
-            let requests = (1..=self.bounds.commands + self.bounds.reads).map(RequestId);
+            let numbers = 1..=self.bounds.commands + self.bounds.reads;
+            let requests = numbers.map(|number| self.parts.request(number));
             let mut inputs = leader_inputs(setup, choices, &state, requests);
             remove_refused(&setup.parameters, &state, &mut inputs);
             inputs.is_empty()

@@ -10,7 +10,7 @@
 
 use crate::model::atomic_step::AtomicStep;
 use crate::model::term_bound::{Skip, TermBound};
-use crate::{Bounds, Witness};
+use crate::{Bounds, InitialState, Witness};
 use core::fmt;
 use quorate_specification::assumptions::SymmetryTest;
 use std::sync::{Arc, OnceLock};
@@ -96,6 +96,7 @@ impl fmt::Display for Contradiction {
 #[derive(Clone, Debug)]
 pub(crate) struct Scope {
     pub(crate) bounds: Bounds,
+    pub(crate) initial: Arc<InitialState>,
     /// Whether timers expire in the order that `periods` describes. The user asks for this
     /// assumption, and no test can confirm it.
     pub(crate) has_ordered_timers: bool,
@@ -114,6 +115,7 @@ impl Scope {
     pub(crate) fn new(bounds: Bounds) -> Scope {
         Scope {
             bounds,
+            initial: Arc::new(InitialState::of_new_cluster(&bounds)),
             has_ordered_timers: false,
             symmetry: Some(Arc::new(SymmetryTest::new(&bounds.setup()))),
             has_dead_fields: true,
@@ -122,6 +124,18 @@ impl Scope {
             witnesses: Vec::new(),
             contradiction: Arc::default(),
         }
+    }
+
+    /// Lets the search of a new scope begin at the end of a scenario.
+    pub(crate) fn beginning_in(self, initial: Arc<InitialState>) -> Scope {
+        Scope { initial, symmetry: None, ..self }
+    }
+
+    /// Returns whether a leader needs every reply, even if it knows the content: its election timer
+    /// can expire, or it can transfer its leadership. A scenario may end during a transfer.
+    pub(crate) fn every_reply_counts(&self) -> bool {
+        let Bounds { leader_timeouts, changes, transfers, .. } = self.bounds;
+        leader_timeouts || changes > 0 || transfers > 0 || self.initial.is_given()
     }
 
     /// Replaces the assumed term step of a new scope.
@@ -135,6 +149,7 @@ impl Scope {
         let keeps_symmetry = self.symmetry.is_some() && assumption != Assumption::Symmetry;
         let fresh = Scope::new(self.bounds).with_term_step(self.terms.step().max(term_step));
         Scope {
+            initial: self.initial,
             has_ordered_timers: self.has_ordered_timers,
             symmetry: fresh.symmetry.filter(|_| keeps_symmetry),
             has_dead_fields: self.has_dead_fields && assumption != Assumption::DeadFields,

@@ -368,12 +368,6 @@ impl Bounds {
         }
     }
 
-    /// Returns whether a leader needs every reply, even if it knows the content: its election timer
-    /// can expire, or it can transfer its leadership.
-    pub(crate) const fn every_reply_counts(&self) -> bool {
-        self.leader_timeouts || self.changes > 0 || self.transfers > 0
-    }
-
     /// Returns whether a check of one property, or of all, compares steps with the abstract
     /// protocol.
     pub(crate) fn compares(&self, property: Option<&str>) -> bool {

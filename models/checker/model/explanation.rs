@@ -4,7 +4,7 @@
 //! inside an [atomic step](super::atomic_step) are no such states. An invariant that fails only
 //! there passes a search of its own, so it must not hide the violation of another property.
 
-use crate::Bounds;
+use crate::model::assumptions::Scope;
 use crate::model::atomic_step::AtomicStep;
 use crate::model::protocol_model::ViolatingPath;
 use quorate_cluster::{Action, Cluster};
@@ -37,9 +37,9 @@ pub(crate) const fn without_reason(property: &'static str) -> Violation {
 
 impl Criteria<'_> {
     /// Repeats a path, which has the first action of each atomic step.
-    pub(crate) fn explain(&self, bounds: &Bounds, path: Vec<Action>) -> Explanation {
-        let setup = bounds.setup();
-        let mut cluster = Cluster::new(&setup);
+    pub(crate) fn explain(&self, scope: &Scope, path: Vec<Action>) -> Explanation {
+        let Scope { bounds, initial, .. } = scope;
+        let mut cluster = initial.cluster.clone();
         let mut refinement = self.checks_refinement.then(|| Refinement::new(&cluster));
         let mut actions = Vec::new();
         // Only a custom property can fail in the initial state.
@@ -48,7 +48,8 @@ impl Criteria<'_> {
         }
 
         for action in path {
-            let step = AtomicStep::perform(cluster.clone(), &setup.parameters, bounds, action);
+            let parameters = &initial.setup.parameters;
+            let step = AtomicStep::perform(cluster.clone(), parameters, bounds, action);
             let AtomicStep { performed, failed } = step.expect("the search performed this action");
             // A step in which an assertion fails reaches no state.
             let end = match failed {

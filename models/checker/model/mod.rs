@@ -4,7 +4,8 @@
 //! `atomic_step` performs its steps. `assumptions` says what the reductions rely on, and `symmetry`
 //! is the thorough test of one of them. `recoveries` tests liveness. `periods` and `timed` add the
 //! order of timers. `explanation` finds the property that a path violates. `term_bound`
-//! keeps the bound on terms from hiding the runs of a core that skips terms.
+//! keeps the bound on terms from hiding the runs of a core that skips terms. `initial_state` lets a
+//! search begin at the end of a scenario.
 
 pub(crate) mod additions;
 pub(crate) mod assumptions;
@@ -14,6 +15,7 @@ mod bounds_in_words;
 mod budget_use;
 pub(crate) mod counters;
 pub(crate) mod explanation;
+mod initial_state;
 pub(crate) mod periods;
 mod plain;
 pub(crate) mod protocol_model;
@@ -31,6 +33,7 @@ pub use assumptions::{Assumption, Contradiction};
 pub(crate) use bounds::MAX_FAST_REQUESTS;
 pub use bounds::{ANY, BOUNDS, Bound, Bounds, Domain, Mode, OutOfDomain};
 pub use budget_use::BudgetUse;
+pub use initial_state::{ADDED_BY_SEARCH, InitialState};
 pub use plain::{PlainModel, PlainState};
 pub use status::{Counts, SearchStatus};
 pub use stopper::{StopReason, Stopper};

@@ -17,8 +17,8 @@ pub(super) use verdicts::ContainsPlain;
 use crate::model::assumptions::{CONTRADICTED, Scope};
 use crate::model::atomic_step::AtomicStep;
 use crate::model::recoveries::RecoveryCheck;
-use crate::{Bounds, BudgetUse, SearchStatus};
-use quorate_cluster::{Action, Cluster, Setup};
+use crate::{Bounds, BudgetUse, InitialState, SearchStatus};
+use quorate_cluster::{Action, Cluster};
 use quorate_specification::assumptions::add_unrefused;
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::PropertyInfo;
@@ -32,7 +32,7 @@ impl Model for PlainModel {
     type Action = Action;
 
     fn init_states(&self) -> Vec<PlainState> {
-        let cluster = Cluster::new(&self.setup);
+        let cluster = self.scope.initial.cluster.clone();
         let refinement = self.checks_refinement.then(|| Refinement::new(&cluster));
         vec![PlainState { cluster, budget_use: BudgetUse::default(), refinement, violated: None }]
     }
@@ -94,9 +94,8 @@ pub struct PlainState {
 #[derive(Debug)]
 pub struct PlainModel {
     bounds: Bounds,
-    /// The bound on terms and its test. This model makes no other assumption of the scope.
+    /// The initial state, and the bound on terms with its test. This model makes no other assumption of the scope.
     scope: Scope,
-    setup: Setup,
     /// The name that selects the properties, unless all are checked.
     selected: Option<String>,
     /// The properties that are checked.
@@ -121,7 +120,10 @@ impl PlainModel {
     pub(super) fn enabled_actions(&self, state: &PlainState, actions: &mut Vec<Action>) {
         let choices = self.bounds.choices(&state.budget_use);
         state.cluster.enabled_actions(&choices, actions);
-        add_unrefused(&self.setup, &choices, &state.cluster, actions);
+
+        let InitialState { setup, down, .. } = &*self.scope.initial;
+        add_unrefused(setup, &choices, &state.cluster, actions);
+        actions.retain(|action| action.server().is_none_or(|server| !down.contains(server)));
     }
 
     /// Returns the state after an action, unless it leaves the bounds. Shows each transition of the
@@ -132,7 +134,7 @@ impl PlainModel {
         action: Action,
         observe: &mut dyn FnMut(&Transition<'_>),
     ) -> Option<PlainState> {
-        let parameters = &self.setup.parameters;
+        let parameters = &self.scope.initial.setup.parameters;
         let step = AtomicStep::perform(last.cluster.clone(), parameters, &self.bounds, action);
         let step = step.ok()?;
         if !self.scope.meets_term_step(&step) {

@@ -9,7 +9,9 @@ use crate::custom::{EVALUATION, Properties};
 use crate::places::{id_at, place_of};
 use crate::transition::Violation;
 use quorate_cluster::notation::Notation;
-use quorate_cluster::{Action, Cluster, Command, Envelope, NetworkKind, Permute, Server, Setup};
+use quorate_cluster::{
+    Action, Cluster, Command, Envelope, NetworkKind, Permute, Server, Setup, with_duplicates,
+};
 use quorate_core::{Message, Parameters, Payload, ServerSet};
 
 /// The reason why a calm search has not confirmed its claim.
@@ -76,6 +78,25 @@ impl Lasso {
             .extend((property != EVALUATION).then(|| format!("expect violated {property}")));
         script.lines.join("\n") + "\nend\n"
     }
+
+    /// Returns the actions that follow the line `calm`, given the setup after that line and the
+    /// cluster at it. A lost message stays in flight.
+    pub fn continuation(&self, setup: &Setup, cluster: &Cluster) -> Vec<Action> {
+        let mut script = Script { cluster: cluster.clone(), ..Script::new(setup) };
+        // An exchange can send the same message twice, and this kind counts the copies.
+        script.cluster.network.kind = NetworkKind::Faulty;
+
+        let mut actions = Vec::new();
+        for part in &self.parts {
+            let Part::Steps(steps) = part else { continue };
+            for (place, event) in steps {
+                let action = script.action(*place, event.clone());
+                script.perform(&action);
+                actions.push(action);
+            }
+        }
+        if setup.network == NetworkKind::InFlight { with_duplicates(&actions) } else { actions }
+    }
 }
 
 /// Translates the actions of a model to a faulty network, and to the names of the start at their end.
@@ -84,14 +105,10 @@ fn renamed(setup: &Setup, actions: &[Action], start: &Start) -> Vec<Action> {
     actions.iter().for_each(|action| model.perform(action));
     let (_, names) = canonical(&model.cluster.servers.iter().collect::<Vec<&Server>>());
     let keeps_names = model.cluster.servers == start.servers;
-    let translate = |(position, action): (usize, &Action)| {
-        let stays = setup.network == NetworkKind::Facts && actions[position + 1..].contains(action);
-        match action.permute(&|id| if keeps_names { id } else { names[place_of(id)] }) {
-            Action::Deliver(envelope) if stays => Action::Duplicate(envelope),
-            other => other,
-        }
-    };
-    actions.iter().enumerate().map(translate).collect()
+    let rename =
+        |action: &Action| action.permute(&|id| if keeps_names { id } else { names[place_of(id)] });
+    let actions: Vec<Action> = actions.iter().map(rename).collect();
+    if setup.network == NetworkKind::Facts { with_duplicates(&actions) } else { actions }
 }
 
 /// The lines of a scenario so far, and the cluster after them.

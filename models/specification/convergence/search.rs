@@ -125,20 +125,10 @@ impl CalmLine {
         claim: Claim<'_>,
         is_pending: bool,
     ) -> Result<Option<Violation>, String> {
-        let (down, hung) = (Places::of(self.down), Places::of(self.hung));
-        let mut network = Network::without_cuts(setup.servers, down, hung);
-        for (from, to) in &cluster.network.cuts {
-            network.links[place_of(*from)].set(place_of(*to), from == to);
-        }
-        let mut starts = Starts::default();
-        starts.insert(Start { servers: cluster.servers.clone(), is_pending });
-        let calm = Calm { any_order: self.any_order, ..Calm::default() };
         // A replay has no limits of its own. Each call stands for about a thousand states.
         let calls = AtomicU64::new(0);
         let must_stop = &|_| calls.fetch_add(1, Relaxed) > 4_000;
-        let search =
-            CalmSearch { setup: *setup, calm, claim, symmetry: None, threads: 1, must_stop };
-        match search.run_in(&starts, &mut [network].into_iter(), MAX_ORDERS) {
+        match self.search(setup, cluster, claim, is_pending, must_stop) {
             Ok(Convergence { networks: 0, .. }) => {
                 Err("no healthy quorum is connected at `calm`; remove a fault or a cut".into())
             }
@@ -147,5 +137,32 @@ impl CalmLine {
             Err(Failure::Contradicted(_)) => Err(READS_IDS.into()),
             Err(_) => Err(UNFINISHED.into()),
         }
+    }
+
+    /// Runs the same search until [`must_stop`](CalmSearch::must_stop) ends it. If no quorum is
+    /// connected, the result has no network.
+    ///
+    /// # Errors
+    /// Those of [`CalmSearch::run`].
+    pub fn search(
+        &self,
+        setup: &Setup,
+        cluster: &Cluster,
+        claim: Claim<'_>,
+        is_pending: bool,
+        must_stop: &(dyn Fn(u64) -> bool + Sync),
+    ) -> Result<Convergence, Failure> {
+        let mut network =
+            Network::without_cuts(setup.servers, Places::of(self.down), Places::of(self.hung));
+        for (from, to) in &cluster.network.cuts {
+            network.links[place_of(*from)].set(place_of(*to), from == to);
+        }
+
+        let mut starts = Starts::default();
+        starts.insert(Start { servers: cluster.servers.clone(), is_pending });
+        let calm = Calm { any_order: self.any_order, ..Calm::default() };
+        let search =
+            CalmSearch { setup: *setup, calm, claim, symmetry: None, threads: 1, must_stop };
+        search.run_in(&starts, &mut [network].into_iter(), MAX_ORDERS)
     }
 }

@@ -4,7 +4,7 @@ use super::network::Network;
 use super::steps::{Event, Move, REQUESTS, Steps, Summary};
 use super::{CONVERGENCE, MAX_SERVERS};
 use crate::assertions::ASSERTIONS;
-use crate::custom::Temporal;
+use crate::custom::{Defined, Temporal};
 use crate::places::Places;
 use crate::transition::Violation;
 use quorate_cluster::Server;
@@ -22,6 +22,8 @@ pub enum Claim<'a> {
     Convergence,
     /// A temporal formula.
     Formula(&'a Temporal),
+    /// An invariant that reads only the servers, and no log that has a snapshot.
+    Invariant(&'a Defined),
 }
 
 impl Claim<'_> {
@@ -30,12 +32,22 @@ impl Claim<'_> {
         match self {
             Claim::Convergence => CONVERGENCE,
             Claim::Formula(formula) => formula.name(),
+            Claim::Invariant(invariant) => invariant.name(),
         }
     }
 
     /// Returns whether one bad state makes a cycle a violation. Otherwise all must be bad.
     pub(super) fn is_persistence(self) -> bool {
         !matches!(self, Claim::Formula(formula) if !formula.is_persistence())
+    }
+
+    /// Returns whether it waits for a later state, as only a temporal formula can.
+    fn is_pending(self, was_pending: bool, servers: &[Server]) -> Result<bool, Violation> {
+        match self {
+            Claim::Convergence => Ok(false),
+            Claim::Formula(formula) => formula.is_pending(was_pending, servers),
+            Claim::Invariant(invariant) => invariant.check_servers(servers).map(|()| false),
+        }
     }
 }
 
@@ -101,7 +113,7 @@ pub(super) struct Player<'a> {
     pub(super) max_orders: usize,
     pub(super) is_recording: bool,
     pub(super) steps: Steps,
-    /// Remembered results of [`Temporal::is_pending`].
+    /// Remembered results of [`Claim::is_pending`].
     pub(super) evaluations: FxHashMap<([u32; MAX_SERVERS], bool), bool>,
     /// The number of expanded states in all graphs. One graph may be too small for a report.
     pub(super) expanded: u64,
@@ -117,7 +129,7 @@ impl<'a> Player<'a> {
         max_orders: usize,
         report: &'a dyn Fn(u64) -> bool,
     ) -> Player<'a> {
-        let steps = Steps::new(parameters, matches!(claim, Claim::Formula(_)));
+        let steps = Steps::new(parameters, !matches!(claim, Claim::Convergence));
         let (network, is_recording, evaluations, expanded) = Default::default();
         Player {
             claim,
@@ -166,6 +178,7 @@ impl<'a> Player<'a> {
         let is_bad = match self.claim {
             Claim::Convergence => self.defect(&world).is_some(),
             Claim::Formula(_) => world.is_pending,
+            Claim::Invariant(_) => false,
         };
         let marks = Marks { is_bad, ..Marks::default() };
         let begin = |world| vec![Exchange { world, marks, ..Exchange::default() }];
@@ -309,7 +322,9 @@ impl<'a> Player<'a> {
         &mut self,
         Exchange { world, marks, trail, .. }: &mut Exchange,
     ) -> Result<(), Abort> {
-        let Claim::Formula(formula) = self.claim else { return Ok(()) };
+        if matches!(self.claim, Claim::Convergence) {
+            return Ok(());
+        }
         let key = (world.servers, world.is_pending);
         if let Some(known) = self.evaluations.get(&key) {
             world.is_pending = *known;
@@ -317,11 +332,11 @@ impl<'a> Player<'a> {
             let all = Places(self.network.up.0 | self.network.down.0).iter();
             let servers: Vec<Server> =
                 all.map(|place| self.steps.server(world.servers[place]).clone()).collect();
-            let result = formula.is_pending(world.is_pending, &servers);
+            let result = self.claim.is_pending(world.is_pending, &servers);
             world.is_pending = result.map_err(|error| Abort::Violated(error, trail.clone()))?;
             self.evaluations.insert(key, world.is_pending);
         }
-        if formula.is_persistence() {
+        if self.claim.is_persistence() {
             marks.is_bad |= world.is_pending;
         } else {
             marks.is_bad &= world.is_pending;

@@ -15,6 +15,7 @@ pub(crate) mod replay;
 pub(crate) mod run_checks;
 pub(crate) mod stepper;
 
+use crate::convergence::CalmLine;
 use crate::custom::Properties;
 use crate::scenario::calm::Mark;
 use crate::scenario::expectation::Expectation;
@@ -160,6 +161,16 @@ impl Scenario {
     #[doc(hidden)]
     pub const fn has_calm(&self) -> bool {
         !self.marks.is_empty()
+    }
+
+    /// Returns the line `calm`, if only expectations follow it.
+    #[doc(hidden)]
+    pub fn final_calm(&self) -> Option<&CalmLine> {
+        let mut commands = self.instructions.iter().map(|instruction| &instruction.command);
+        match commands.rfind(|command| !matches!(command, Command::Expect(_)))? {
+            Command::Mark(Mark::Calm(line), _) => Some(line),
+            _ => None,
+        }
     }
 
     /// Returns the lines before the first instruction.

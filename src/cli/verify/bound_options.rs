@@ -22,6 +22,11 @@ impl BoundOptions {
         self.0.iter().any(|(bound, _)| bound.flag == flag)
     }
 
+    /// Returns the bounds that the command line sets.
+    pub(crate) fn bounds(&self) -> impl Iterator<Item = &'static Bound> {
+        self.0.iter().map(|(bound, _)| *bound)
+    }
+
     /// Returns whether the command line sets no bound.
     pub(crate) const fn is_empty(&self) -> bool {
         self.0.is_empty()

@@ -102,7 +102,8 @@ impl<'a> Moves<'a> {
         for mut action in self.actions.drain(..) {
             if matches!(action.kind, ActionKind::Propose | ActionKind::Read) {
                 // The supplies may differ in how many of the requests were reads.
-                action.argument = steps.parts.ghost(state.ghost).clients.issued as u32 + 1;
+                let issued = steps.parts.ghost(state.ghost).clients.issued;
+                action.argument = (issued - steps.parts.earlier_requests) as u32 + 1;
             }
             steps.step(state, action).into_iter().for_each(|step| found.push((step, 0)));
         }

@@ -82,17 +82,19 @@ impl<'a> Worker<'a> {
         result
     }
 
-    /// Adds the initial core, with full budgets and no messages.
+    /// Adds the initial core, with full budgets and the messages in flight.
     fn start(&mut self) -> Result<(), Halt> {
         let Covering { model, budgets, .. } = self.table.search;
-        let mut state = model.init_states().remove(0);
+        let initial = model.init_states().remove(0);
+        let mut state = model.steps.parts.assemble(initial.servers(), initial.ghost);
         let renamings = model.steps.parts.complete_core(&mut state);
         self.successors.reset(1);
         self.successors.push([budgets.full].into_iter(), START);
 
         let state = &state;
         let supplies = &self.successors;
-        let arrival = Arrival { state, renamings: &renamings, messages: &[], supplies, sends: &[] };
+        let sends = &initial.messages;
+        let arrival = Arrival { state, renamings: &renamings, messages: &[], supplies, sends };
         self.table.add(&arrival, Position::new(0, model.steps.parts.progress(state)), false)
     }
 

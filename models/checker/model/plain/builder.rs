@@ -47,7 +47,6 @@ impl PlainModel {
             bounds,
             scope: Scope::new(bounds),
             status,
-            setup: bounds.setup(),
             selected: property.map(str::to_owned),
             checked: checked.collect(),
             custom: Properties::default(),

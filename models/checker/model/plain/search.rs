@@ -64,7 +64,7 @@ impl ProtocolModel for PlainModel {
 
     fn unfold(&self, state: &PlainState, action: &Action) -> Vec<PerformedAction> {
         let cluster = state.cluster.clone();
-        let parameters = &self.setup.parameters;
+        let parameters = &self.scope.initial.setup.parameters;
         let step = AtomicStep::perform(cluster, parameters, &self.bounds, action.clone());
         step.expect("the action is enabled").performed
     }
@@ -92,7 +92,7 @@ impl PlainModel {
             checks_refinement: self.checks_refinement,
             extra_check: self.extra_check.as_deref(),
         };
-        match criteria.explain(&self.bounds, path) {
+        match criteria.explain(&self.scope, path) {
             Explanation::Violated(found) => found,
             Explanation::Passed { actions, end } => {
                 // The search knows all possibility properties by one name.

@@ -1,4 +1,4 @@
-//! Searches all states within the bounds of a model. Only this search can answer UNREACHABLE.
+//! Searches all states within the bounds of a model. It can answer UNREACHABLE.
 
 use super::question::{Answer, Origin, Question};
 use super::space::Space;
@@ -17,11 +17,13 @@ pub(super) fn search(question: &Question<'_>, space: Space) -> Result<Answer, Fa
     let Question { arguments, line, .. } = *question;
     memory::must_suffice(arguments.threads)?;
     arguments.changes.warn_of_excess_voters(&space.bounds, line);
-    question.announce(&format!("the model {}", space.in_words()));
+    let after = question.start.as_ref().map(|start| format!(" after {}", start.name));
+    question.announce(&format!("the model {}{}", space.in_words(), after.unwrap_or_default()));
 
     // If the goal is known to happen, only the shortest run to it is missing.
     let is_required = |goal: &Goal| space.model.required.contains(&goal.name);
-    let is_certain = space.options.is_empty() && arguments.goal.is_some_and(is_required);
+    let is_unchanged = space.options.is_empty() && space.initial.is_none();
+    let is_certain = is_unchanged && arguments.goal.is_some_and(is_required);
     let may_cover = !is_certain && check(question, &space, None).why_not_covering().is_none();
 
     let nearest = check(question, &space, may_cover.then_some(NEAREST_STATES));
@@ -48,7 +50,11 @@ pub(super) fn search(question: &Question<'_>, space: Space) -> Result<Answer, Fa
 /// Returns the check whose counterexample is a run to the target.
 fn check(question: &Question<'_>, space: &Space, states: Option<u64>) -> ModelCheck {
     let arguments = question.arguments;
-    ModelCheck::new(space.bounds)
+    let check = match space.initial.clone() {
+        Some(initial) => ModelCheck::beginning_in(initial, space.bounds),
+        None => ModelCheck::new(space.bounds),
+    };
+    check
         .threads(arguments.threads)
         .goal(arguments.goal)
         .properties(&question.formulas())

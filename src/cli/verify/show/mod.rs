@@ -7,6 +7,8 @@
 pub(crate) mod arguments;
 mod at_random;
 mod from_state;
+mod in_bounds;
+mod in_calm;
 mod in_model;
 mod question;
 mod render;
@@ -18,11 +20,12 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::output_file::write;
-use crate::cli::shell::terminal::print;
+use crate::cli::shell::terminal::{note, print};
 use crate::cli::verify::{explore, invariants};
 use arguments::ShowArguments;
 use question::{Answer, Question};
 use space::Space;
+use start::Start;
 use std::time::Instant;
 
 /// The goals that no model reaches quickly. Their clients send requests only to leaders, and those in
@@ -38,7 +41,13 @@ pub(crate) fn run(arguments: &ShowArguments, line: &CommandLine) -> Result<Exit,
     arguments.export.check()?;
 
     let stopper = interrupt::stopper()?;
-    let question = &Question { arguments, line, target, stopper, begun: Instant::now() };
+    let mut question =
+        Question { arguments, line, target, start: None, stopper, begun: Instant::now() };
+    if let Some(scenario) = &arguments.from {
+        question.start = Some(Start::read(scenario, line, question.formulas())?);
+    }
+
+    let question = &question;
     let (text, exit) = match search(question)? {
         Answer::Found { run, origin } => {
             let is_reached = run.property == question.property();
@@ -53,6 +62,7 @@ pub(crate) fn run(arguments: &ShowArguments, line: &CommandLine) -> Result<Exit,
         Answer::Unreachable { searched, random_runs } => {
             (render::unreachable(question, &searched, random_runs), Exit::Violated)
         }
+        Answer::NotInCalm { states } => (render::not_in_calm(question, states), Exit::Violated),
         Answer::Incomplete { reason, effort } => {
             (render::incomplete(question, reason, &effort), Exit::Incomplete)
         }
@@ -64,10 +74,10 @@ pub(crate) fn run(arguments: &ShowArguments, line: &CommandLine) -> Result<Exit,
 /// Runs the searches that suit the question.
 fn search(question: &Question<'_>) -> Result<Answer, Failure> {
     let arguments = question.arguments;
-    if let Some(scenario) = &arguments.from {
-        return from_state::after_scenario(question, scenario);
+    if let Some(start) = &question.start {
+        return search_after(question, start);
     }
-    let space = Space::asked(arguments);
+    let space = Space::asked(arguments, None);
     if arguments.has_bounds() {
         return in_model::search(question, space);
     }
@@ -79,6 +89,22 @@ fn search(question: &Question<'_>) -> Result<Answer, Failure> {
         Some(_) => in_model::search(question, space),
         None => search_in_stages(question, &space),
     }
+}
+
+/// Runs the search that suits a question about the end of a scenario.
+fn search_after(question: &Question<'_>, start: &Start) -> Result<Answer, Failure> {
+    if question.arguments.has_bounds() {
+        return in_bounds::search(question, start);
+    }
+    let Some(calm) = &start.calm else { return Ok(from_state::after_scenario(question, start)) };
+
+    if let Some(invariant) = in_calm::invariant_of(&question.target, &start.cluster) {
+        return in_calm::search(question, start, calm, invariant);
+    }
+    note(
+        "calm schedules can only be asked about the state of the servers; searching within bounds",
+    );
+    in_bounds::search(question, start)
 }
 
 /// Searches the default model, then the same with a third term, and then random runs.

@@ -2,12 +2,14 @@
 
 use super::arguments::ShowArguments;
 use super::space::Space;
+use super::start::Start;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::terminal::note;
+use quorate_cluster::{Action, Cluster, Setup};
 use quorate_explorer::Target;
-use quorate_models::{CheckOutcome, Counterexample, Step, StopReason, Stopper};
+use quorate_models::{ADDED_BY_SEARCH, CheckOutcome, Counterexample, Step, StopReason, Stopper};
 use quorate_specification::custom::Properties;
-use quorate_specification::{Violation, steps_of};
+use quorate_specification::{ASSERTIONS, Transition, Violation, continued, guarded, steps_of};
 use std::time::Instant;
 
 /// "Can the target happen?", with what all searches for it share.
@@ -15,6 +17,8 @@ pub(super) struct Question<'a> {
     pub(super) arguments: &'a ShowArguments,
     pub(super) line: &'a CommandLine,
     pub(super) target: Target,
+    /// The end of the scenario of `--from`.
+    pub(super) start: Option<Start>,
     pub(super) stopper: Stopper,
     /// The start of the time limit.
     pub(super) begun: Instant,
@@ -26,6 +30,8 @@ pub(super) enum Answer {
     Found { run: Box<Counterexample>, origin: Origin },
     /// No state within these bounds has the target. Neither has any of the random runs, if they ran.
     Unreachable { searched: Vec<(Space, CheckOutcome)>, random_runs: Option<u64> },
+    /// No calm schedule from the end of the scenario has the target, in any of so many states.
+    NotInCalm { states: u64 },
     /// The search has stopped. `effort` says what it has looked at, such as "3,000 states".
     Incomplete { reason: StopReason, effort: String },
 }
@@ -37,7 +43,17 @@ pub(super) enum Origin {
     /// A random run of a new cluster, with the line `setting` of its scenario.
     RandomRun { setting: String },
     /// The search from the end of a scenario, which has added this many steps to it.
-    Scenario { name: String, added: usize },
+    Scenario { name: String, added: usize, by: Continuation },
+}
+
+/// The searches from the end of a scenario.
+pub(super) enum Continuation {
+    /// The nearest states, and random runs.
+    Unbounded,
+    /// All calm schedules.
+    Calm,
+    /// All states within some bounds.
+    Within { space: Box<Space>, is_shortest: bool },
 }
 
 impl Question<'_> {
@@ -78,10 +94,52 @@ impl Question<'_> {
             Target::Situation(negated) => negated.names().next().expect("one expression"),
         }
     }
+
+    /// Performs a possible action. Returns the target or the failure with which it ends a search.
+    pub(super) fn perform(
+        &self,
+        setup: &Setup,
+        cluster: &mut Cluster,
+        action: &Action,
+    ) -> Option<Violation> {
+        let before = cluster.clone();
+        let result = match guarded(|| cluster.perform(&setup.parameters, action)) {
+            Ok(performed) => performed.expect("the action is possible"),
+            Err(why) => return Some(Violation { property: ASSERTIONS, why }),
+        };
+
+        let transition = Transition { before: &before, action, result: &result, after: cluster };
+        match &self.target {
+            Target::Goal(goal) => (goal.seen)(&transition)
+                .then(|| Violation { property: goal.name, why: goal.reading.to_owned() }),
+            Target::Situation(negated) => negated.check_next(&transition).err(),
+        }
+    }
+
+    /// Performs the actions of a search again, and returns how they end it.
+    pub(super) fn follow(
+        &self,
+        setup: &Setup,
+        mut cluster: Cluster,
+        actions: &[Action],
+    ) -> Option<Violation> {
+        actions.iter().find_map(|action| self.perform(setup, &mut cluster, action))
+    }
 }
 
 impl Answer {
-    /// Returns the answer of a search without bounds, whose actions are in this script.
+    /// Returns the answer of a search that has added these actions to a scenario.
+    pub(super) fn after(
+        start: &Start,
+        actions: &[Action],
+        ending: Violation,
+        by: Continuation,
+    ) -> Answer {
+        let origin = Origin::Scenario { name: start.name.clone(), added: actions.len(), by };
+        Answer::of_script(continued(&start.text, ADDED_BY_SEARCH, actions), ending, origin)
+    }
+
+    /// Returns the answer of a search whose whole run is in this script.
     pub(super) fn of_script(script: String, ending: Violation, origin: Origin) -> Answer {
         let steps = steps_of(&script).expect("the search has performed these actions");
         let steps = steps.into_iter().map(|(action, did)| Step { action, did }).collect();

@@ -1,9 +1,10 @@
 //! The bounds within which `quorate show` searches all states.
 
 use super::arguments::ShowArguments;
+use super::start::Start;
 use crate::cli::verify::check::render::subject;
 use quorate_cluster::SyncGranularity;
-use quorate_models::{Bounds, Named};
+use quorate_models::{Bounds, InitialState, Named};
 
 /// A named model, with the options that override its bounds.
 #[derive(Clone)]
@@ -12,13 +13,24 @@ pub(super) struct Space {
     /// The options, each after a blank.
     pub(super) options: String,
     pub(super) bounds: Bounds,
+    /// The state in which the search begins, unless that is a new cluster.
+    pub(super) initial: Option<InitialState>,
 }
 
 impl Space {
-    /// Returns the model and the bounds of the command line, or its default model.
-    pub(super) fn asked(arguments: &ShowArguments) -> Space {
-        let options = arguments.changes.words();
-        Space { model: arguments.model(), options, bounds: arguments.bounds() }
+    /// Returns the model and the bounds of the command line, or its default model. With a scenario,
+    /// they have its setting, and count from its end.
+    pub(super) fn asked(arguments: &ShowArguments, start: Option<&Start>) -> Space {
+        let mut bounds = arguments.bounds();
+        if let Some(start) = start {
+            bounds = bounds.with_setting(&start.setup).after(&start.cluster);
+        }
+        Space {
+            model: arguments.model(),
+            options: arguments.changes.words(),
+            bounds,
+            initial: None,
+        }
     }
 
     /// Trades crashes and pending writes for a third term. Questions about logs often need three
@@ -29,6 +41,7 @@ impl Space {
             model: self.model,
             options: " --max-term 3 --elections 3 --crashes 0 --sync at-once".to_owned(),
             bounds: Bounds { max_term: 3, elections: 3, crashes: 0, sync, ..self.bounds },
+            initial: None,
         }
     }
 
@@ -46,7 +59,8 @@ impl Space {
 #[test]
 fn the_options_of_the_third_term_name_each_bound_that_differs() {
     let model = &quorate_models::NAMED[0];
-    let space = Space { model, options: String::new(), bounds: model.bounds }.with_third_term();
+    let space = Space { model, options: String::new(), bounds: model.bounds, initial: None };
+    let space = space.with_third_term();
 
     let changed = quorate_models::BOUNDS.iter().filter_map(|bound| {
         let value = bound.show(&space.bounds);

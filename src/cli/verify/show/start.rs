@@ -1,14 +1,126 @@
-//! Refuses a written start whose logs contradict its terms.
-//!
-//! A search from such a start can elect a second leader of one term, and report that as possible.
-//! The rule is necessary for a start to arise, but not sufficient.
+//! The end of the scenario of `--from`, where a search begins, and the faults that last there.
 
-use quorate_cluster::Cluster;
-use quorate_core::Index;
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::text::shell_word;
+use crate::cli::verify::stories;
+use quorate_cluster::{Cluster, Setup};
+use quorate_core::{Index, ServerId};
+use quorate_specification::convergence::CalmLine;
+use quorate_specification::custom::Properties;
 use quorate_specification::rules::{configuration_at, has_majority};
+use quorate_specification::{CheckedCluster, Scenario, replay};
+use std::path::Path;
+
+/// The end of a scenario.
+pub(super) struct Start {
+    /// The file or the story.
+    pub(super) name: String,
+    pub(super) text: String,
+    /// The setup of the actions that follow.
+    pub(super) setup: Setup,
+    pub(super) cluster: Cluster,
+    /// The line `calm`, if the scenario ends with one.
+    pub(super) calm: Option<CalmLine>,
+}
+
+impl Start {
+    /// Reads a file or a story. Fails unless more actions can follow it, and the `formulas` of the
+    /// question can be evaluated at its end.
+    pub(super) fn read(
+        file: &Path,
+        line: &CommandLine,
+        formulas: Properties,
+    ) -> Result<Start, Failure> {
+        let command = line.without("--from").arguments();
+        let text = stories::read(file, &format!("{} --from", command.trim_start()))?;
+        let name = file.display().to_string();
+
+        let refuse = |why: String| Failure::new(Exit::BadData, format!("{name}: {why}"));
+        let scenario = Scenario::parse(&text).map_err(|error| refuse(error.to_string()))?;
+        let cluster = end_of(&scenario, &name).map_err(refuse)?;
+        let setup = scenario.setup_at(usize::MAX);
+        let calm = scenario.final_calm().cloned();
+
+        if let Some((_, why)) = scenario.with_properties(formulas).properties().unchecked().first()
+        {
+            let remedy = "ask about terms and indices, or give one server the whole log";
+            let message = format!("INCOMPLETE: --until: {why}; {remedy}");
+            return Err(Failure::new(Exit::Incomplete, message));
+        }
+        Ok(Start { name, text, setup, cluster, calm })
+    }
+
+    /// Describes the faults that every search keeps, if there are any.
+    pub(super) fn faults(&self) -> Option<String> {
+        let mut faults = Vec::new();
+        if let Some(CalmLine { down, hung, .. }) = &self.calm {
+            faults.extend(down.iter().map(|server| format!("{server} stays down")));
+            faults.extend(hung.iter().map(|server| format!("the disk of {server} hangs")));
+        }
+
+        let cuts = &self.cluster.network.cuts;
+        let is_isolated = |server: ServerId| {
+            let mut others = self.setup.ids().filter(|other| *other != server);
+            self.setup.servers > 1
+                && others
+                    .all(|other| cuts.contains(&(server, other)) && cuts.contains(&(other, server)))
+        };
+        let isolated = self.setup.ids().filter(|server| is_isolated(*server));
+        faults.extend(isolated.map(|server| format!("{server} stays cut off")));
+
+        let links = cuts.iter().filter(|(from, to)| !is_isolated(*from) && !is_isolated(*to));
+        let links = Vec::from_iter(links.map(|(from, to)| format!("{from}>{to}")));
+        match &links[..] {
+            [] => {}
+            [link] => faults.push(format!("{link} stays cut")),
+            _ => faults.push(format!("{} stay cut", links.join(", "))),
+        }
+
+        if !cuts.is_empty() {
+            faults.push(format!("a line `heal` in {} would end the cuts", self.name));
+        }
+        (!faults.is_empty()).then(|| faults.join("; "))
+    }
+}
+
+/// Returns the last state of a scenario, or the reason why no action can follow it.
+fn end_of(scenario: &Scenario, name: &str) -> Result<Cluster, String> {
+    if scenario.has_calm() && scenario.final_calm().is_none() {
+        let remedy = "delete the lines between `calm` and `end`";
+        return Err(format!("--from cannot begin in the middle of a calm schedule; {remedy}"));
+    }
+
+    let run = replay(scenario).map_err(|error| error.to_string())?;
+    if let Some(violation) = &run.violation {
+        if scenario.properties().contains(violation.property) {
+            let version = if scenario.has_calm() { 3 } else { 1 };
+            return Err(format!(
+                "the scenario violates its own property {}; to continue it, delete the lines that \
+                 begin with `>` or `expect violated`, and write `scenario version={version}`",
+                violation.property
+            ));
+        }
+        return Err(format!(
+            "the scenario violates {}; expected one that holds; try {QUORATE} replay {}",
+            violation.property,
+            shell_word(name)
+        ));
+    }
+    if let Some(property) = &run.expected {
+        return Err(format!("no action can follow `expect violated {property}`; delete that line"));
+    }
+
+    must_have_had_elections(CheckedCluster::begin(scenario).cluster())?;
+    Ok(run.end)
+}
 
 /// Fails if a log has an entry of a term that no majority has reached, so that nobody has won it.
-pub(super) fn must_have_had_elections(start: &Cluster) -> Result<(), String> {
+///
+/// A search from such a start could elect a second leader of one term, and report that as possible.
+/// The rule is necessary for a start to arise, but not sufficient.
+fn must_have_had_elections(start: &Cluster) -> Result<(), String> {
     for server in &start.servers {
         let state = &server.state;
         let mut previous_term = state.log.snapshot().last.term;

@@ -1,0 +1,91 @@
+//! Searches all calm schedules from the line `calm` at the end of a scenario.
+
+use super::question::{Answer, Continuation, Question};
+use super::start::Start;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::terminal::ProgressLine;
+use crate::cli::shell::text::{grouped, seconds};
+use crate::cli::verify::memory;
+use quorate_cluster::{Cluster, Server};
+use quorate_core::Index;
+use quorate_explorer::Target;
+use quorate_models::StopReason;
+use quorate_specification::convergence::{CalmLine, Claim, Failure as CalmFailure};
+use quorate_specification::custom::Defined;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+/// Returns the negated expression of a question, if the states of a calm search can answer it. They
+/// have the servers, but no history, and so lack the entries of snapshots.
+pub(super) fn invariant_of<'a>(target: &'a Target, start: &Cluster) -> Option<&'a Defined> {
+    let Target::Situation(negated) = target else { return None };
+    let invariant = negated.formulas().next()?;
+
+    let has_snapshot = |server: &Server| {
+        [&server.state.log, &server.disk.log]
+            .iter()
+            .any(|log| log.snapshot().last.index > Index::ZERO)
+    };
+    let reads = invariant.formula().reads();
+    let needs_history = reads.history() || (reads.logs() && start.servers.iter().any(has_snapshot));
+    (!needs_history && !invariant.formula().is_step()).then_some(invariant)
+}
+
+pub(super) fn search(
+    question: &Question<'_>,
+    start: &Start,
+    calm: &CalmLine,
+    invariant: &Defined,
+) -> Result<Answer, Failure> {
+    question.announce(&format!("all calm schedules after {}", start.name));
+    if let Err(ending) = invariant.check_state(&start.cluster) {
+        return Ok(Answer::after(start, &[], ending, Continuation::Calm));
+    }
+
+    let progress_line = Mutex::new(ProgressLine::new());
+    let searched = AtomicU64::new(0);
+    let must_stop = |states| {
+        searched.store(states, Ordering::Relaxed);
+        let elapsed = question.begun.elapsed();
+        let mut progress_line = progress_line.lock().unwrap_or_else(PoisonError::into_inner);
+        progress_line
+            .show(elapsed, || format!("{}: {} calm states", seconds(elapsed), grouped(states)));
+        must_stop(question)
+    };
+    let claim = Claim::Invariant(invariant);
+    let result = calm.search(&start.setup, &start.cluster, claim, false, &must_stop);
+    progress_line.into_inner().unwrap_or_else(PoisonError::into_inner).end();
+
+    match (result, question.stopper.reason()) {
+        // The replay of the scenario has shown that a quorum is connected, so there was a search.
+        (Ok(totals), _) => Ok(Answer::NotInCalm { states: totals.states }),
+        (Err(CalmFailure::Violated(schedule)), _) => {
+            // Whole clusters give the reason, because they have the commands of the saved run.
+            let actions = schedule.continuation(&start.setup, &start.cluster);
+            let ending = question.follow(&start.setup, start.cluster.clone(), &actions);
+            let ending = ending.unwrap_or(schedule.violation);
+            Ok(Answer::after(start, &actions, ending, Continuation::Calm))
+        }
+        (Err(_), Some(reason)) => {
+            let effort = format!("{} calm states", grouped(searched.into_inner()));
+            Ok(Answer::Incomplete { reason, effort })
+        }
+        (Err(_), None) => {
+            let bounded = question.line.with("--model", question.arguments.model().name);
+            let why = "INCOMPLETE: the calm schedules cannot all be searched";
+            Err(Failure::new(Exit::Incomplete, format!("{why}; try {bounded}")))
+        }
+    }
+}
+
+/// Returns whether the user or a limit has stopped the search.
+fn must_stop(question: &Question<'_>) -> bool {
+    let elapsed = question.begun.elapsed();
+    if let Some(limit) = question.arguments.time_limit.filter(|limit| elapsed >= *limit) {
+        question.stopper.stop(StopReason::Time(limit));
+    }
+    if let Some(bytes) = memory::reached_limit(memory::default_limit()) {
+        question.stopper.stop(StopReason::Memory(bytes));
+    }
+    question.stopper.is_stopped()
+}
