@@ -85,8 +85,11 @@ pub(crate) fn must_be_readable(properties: &Properties) -> Result<(), String> {
     #[allow(clippy::needless_update, reason = "an edit of the core may add a field")]
     let candidate =
         |votes| quorate_core::Role::Candidate(Candidate { votes, ..Candidate::default() });
+    let follower =
+        |leader| quorate_core::Role::Follower(Follower { leader, ..Follower::default() });
     // A formula reads a variable if it tells two servers apart that differ in nothing else.
     let lacking = [
+        ("leader", [None, Some(server)].map(follower)),
         ("votesGranted", [ServerSet::EMPTY, ServerSet::only(server)].map(candidate)),
         ("nextIndex", [peer(1, 0), peer(2, 0)]),
         ("matchIndex", [peer(2, 0), peer(2, 1)]),
@@ -102,7 +105,7 @@ pub(crate) fn must_be_readable(properties: &Properties) -> Result<(), String> {
             a != b
         };
         if let Some(name) = properties.formulas().find(reads).map(Defined::name) {
-            let expected = "formulas without votesGranted, nextIndex and matchIndex";
+            let expected = "formulas without leader, votesGranted, nextIndex and matchIndex";
             return Err(format!(
                 "{name} reads {variable}, which no trace has; expected {expected}"
             ));

@@ -510,6 +510,7 @@ fn formulas_see_each_state_and_each_step() {
         ("(i) == restarted \\/ commitIndex'[i] >= commitIndex[i]".into(), "holds: true"),
         (all("log[i][1].term > 0"), "f1:2: cannot evaluate Mine: "),
         (all("votesGranted[i] = {}"), "Mine reads votesGranted, which no trace has"),
+        (all("leader[i] = Nil \\/ leader[i] = i"), "Mine reads leader, which no trace has"),
         (all("nextIndex[i][i] > 0"), "Mine reads nextIndex"),
         ("(i) == matchIndex'[i] = matchIndex[i]".into(), "Mine reads matchIndex"),
     ] {

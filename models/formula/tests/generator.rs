@@ -40,7 +40,7 @@ const ELEMENTS: &[Sort] = &[
 const VARIABLES: &[(&str, Sort)] = &[
     ("currentTerm durableTerm commitIndex lastApplied", Int),
     ("state", Role),
-    ("votedFor durableVote", Server),
+    ("votedFor durableVote leader", Server),
     ("votesGranted voters outgoing learners initialVoters", Set(&Server)),
     ("nextIndex matchIndex", Each(&Int)),
     ("log durableLog", Seq(&Entry)),

@@ -2,8 +2,8 @@
 
 use crate::runs::{run, setup};
 use quorate_cluster::{Cluster, Entry};
-use quorate_core::{Index, Payload, Term};
-use quorate_formula::{Error, Evaluation, Module, View};
+use quorate_core::{Follower, Index, Payload, Role, Term};
+use quorate_formula::{Error, Evaluation, Module, Step, View};
 
 /// Returns a cluster in which n2 has term 2 and two entries.
 pub(crate) fn cluster() -> Cluster {
@@ -185,6 +185,38 @@ fn premises_are_recorded_for_each_implication() {
     let places = module.properties()[0].implications().iter().map(|at| (at.line, at.column));
     assert_eq!(places.collect::<Vec<_>>(), [(4, 20), (1, 18)]);
     assert_eq!(evaluate(text).expect("a value").premises, 0b10);
+}
+
+#[test]
+fn a_file_may_have_its_own_leader() {
+    for text in [
+        "leader == 1\nP == leader = 1",
+        "leader(i) == state[i] = Leader\nP == \\A i \\in Server : ~leader(i)",
+        "Twice(leader) == 2 * leader\nP == Twice(1) = 2",
+        r"P == \A leader \in Server : state[leader] = Follower",
+        "P == LET leader == 1 IN leader = 1",
+        "P == [leader |-> 1].leader = 1",
+    ] {
+        assert!(holds(text), "{text}");
+    }
+}
+
+#[test]
+fn only_a_formula_that_reads_leader_judges_a_step_that_changes_nothing_else() {
+    let servers = cluster().servers;
+    let before = &servers[1];
+    let mut after = before.clone();
+    let leader = Some(servers[0].state.id);
+    after.state.role = Role::Follower(Follower { leader, ..Follower::default() });
+
+    let step = Step::new(before, &after, false, servers.len(), &[]);
+    let passes = |text| {
+        let module = Module::parse(text).expect("valid");
+        module.properties()[0].check_step(&step).expect("a value").holds
+    };
+    assert!(!passes("P(i) == leader'[i] = leader[i]"));
+    assert!(passes("P(i) == currentTerm'[i] > currentTerm[i]"));
+    assert!(passes("P(leader) == currentTerm'[leader] > currentTerm[leader]"));
 }
 
 #[test]

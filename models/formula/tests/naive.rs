@@ -71,6 +71,11 @@ pub(crate) fn variables(cluster: &Cluster) -> Variables {
             Role::Candidate(candidate) => ("Candidate", servers(candidate.votes)),
             Role::Leader(_) => ("Leader", set([])),
         };
+        let known_leader = match &state.role {
+            Role::Follower(follower) => follower.leader,
+            Role::Candidate(_) => None,
+            Role::Leader(_) => Some(state.id),
+        };
         let peers = || {
             ids().map(|id| {
                 (server(Some(id)), state.role.leader().and_then(|leader| leader.progress_of(id)))
@@ -83,6 +88,7 @@ pub(crate) fn variables(cluster: &Cluster) -> Variables {
             ("currentTerm", int(state.current_term.0)),
             ("state", Atom(role.to_owned())),
             ("votedFor", server(state.voted_for)),
+            ("leader", server(known_leader)),
             ("commitIndex", int(state.commit_index.0)),
             ("lastApplied", int(state.last_applied.0)),
             ("votesGranted", votes),

@@ -61,11 +61,11 @@ fn invariants_have_the_naive_value_under_all_names() {
     assert_varied(&results);
 }
 
-/// Returns the variables of a step, and whether it stutters.
+/// Returns the variables of a step, and whether it stutters for a formula without `leader`.
 fn of_step(sample: &Sample) -> (Variables, bool) {
     let (mut all, after) = (variables(&sample.before), variables(&sample.after));
     let is_same = |(name, value): (&String, &Naive)| {
-        !matches!(value, Naive::Function(_)) || after[name] == *value
+        name == "leader" || !matches!(value, Naive::Function(_)) || after[name] == *value
     };
     let stutters = !sample.restarted && all.iter().all(is_same);
     all.extend(after.into_iter().map(|(name, value)| (name + "'", value)));
@@ -91,7 +91,9 @@ fn step_properties_have_the_naive_value() {
             let place = rng.usize(..steps.len());
             let (step, (variables, stutters)) = &mut steps[place];
             let value = (term.meaning)(variables).map(|value| value.is_true());
-            let expected = if *stutters { Some(true) } else { value };
+            let sees_new_leader =
+                term.text.contains("leader") && variables["leader"] != variables["leader'"];
+            let expected = if *stutters && !sees_new_leader { Some(true) } else { value };
             let found = formula.check_step(step).ok().map(|evaluation| evaluation.holds);
             assert_eq!(found, expected, "{}\n{variables:?}", term.text);
             results.push(expected);

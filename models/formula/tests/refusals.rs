@@ -5,7 +5,8 @@ use crate::meaning::evaluate;
 /// Each line has a text with `‸` before the place of its mistake, and a part of the message. `⏎`
 /// is a line break, `␍` a carriage return, and `⇥` a tab.
 const MISTAKES: &str = r#"
-P == \A i \in Server : state[i] # ‸leader                        | did you mean `Leader`?
+P == \A i \in Server : state[i] # ‸leader                        | the roles are Follower, Candidate and Leader
+P == \A i \in Server : state[i] # ‸follower                      | did you mean `Follower`?
 P == \A i \in Server : TRUE \/ log[i][1].‸trem = 1               | did you mean `term`?
 P == \A i \in Server : FALSE => ‸comitIndex[i] = 0               | did you mean `commitIndex`?
 P == \A i \in Server : ‸current_term[i] = 0                      | did you mean `currentTerm`?

@@ -63,6 +63,12 @@ P == TRUE⏎v == <<log, 2^2>>⏎Q == [][FALSE]_<<state, v>> ¦ PROPERTY Q ¦ ¦ 
 P == mail = {}                        ¦ ¦ ¦ our servers do not have
 P == leaders = {}                     ¦ ¦ ¦ may differ
 P == leaders = {}                     ¦ ¦ leaders == leaders ¦ holds
+VARIABLE leader⏎P == leader = leader  ¦ ¦ ¦ may differ
+VARIABLE leader⏎P == leader = leader  ¦ ¦ leader == leader ¦ holds
+VARIABLE leader⏎P == leader = 1       ¦ ¦ leader == 1 ¦ holds
+leader == 1⏎P == leader = 1           ¦ ¦ ¦ holds
+P == \A leader \in {1} : leader = 1   ¦ ¦ ¦ holds
+P == \A s \in Server : state[s] # "leader" ¦ ¦ leader == Follower ¦ fails
 P == Sum(1) = 1                       ¦ ¦ ¦ is recursive
 P == P                                ¦ ¦ ¦ levels of nesting
 P == 1 = 1 ^ 2                        ¦ ¦ ¦ `^` is not in the subset

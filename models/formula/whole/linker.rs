@@ -14,7 +14,7 @@ use crate::types::Type;
 use std::collections::BTreeSet;
 
 /// Our variables whose names commonly mean something else in a specification.
-const AMBIGUOUS: &str = "committed leaders voters outgoing";
+const AMBIGUOUS: &str = "committed leader leaders voters outgoing";
 
 pub(super) fn link(sources: &[Source], settings: &[Setting<'_>]) -> Result<Globals, Error> {
     let mut globals = Globals::default();
