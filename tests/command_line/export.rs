@@ -75,6 +75,39 @@ fn a_scenario_is_exported() {
 }
 
 #[test]
+fn a_lasso_has_the_index_at_which_its_loop_begins() {
+    let mut session = Session::new("export_lasso");
+    session.write("live.tla", r"AllCommit == []<>(\A i \in Server : commitIndex[i] > 0)");
+    let bounds = "small --commands 0 --crashes 0 --convergence down --threads 1";
+    let formula = "--invariant live.tla --property AllCommit";
+    let run = session.run(&format!("check {bounds} {formula} --save run.txt --itf run.json"));
+    assert_eq!(run.code, Some(1));
+
+    let whole = trace(&session);
+    let states = whole["states"].as_array().expect("states");
+    let start = whole["loop"].as_u64().expect("a loop") as usize;
+    let script = session.read("run.txt");
+    let (_, in_loop) = script.split_once("\nloop\n").expect("a loop");
+    let actions = in_loop.lines().filter(|line| !line.starts_with('#'));
+    let length = actions.take_while(|line| *line != "repeat").count();
+    assert_eq!(start + length, states.len() - 1, "{script}");
+
+    // The index counts exported states, and `--last` never cuts off a part of the loop.
+    for (last, index) in [(length + 2, 2), (1, 0)] {
+        session.run(&format!("replay run.txt --itf run.json --last {last}"));
+        let end = trace(&session);
+        assert_eq!(end["loop"], index);
+        assert_eq!(end["states"][index]["#meta"]["step"], start.to_string());
+        assert_eq!(end["states"].as_array().map(Vec::len), Some(index + length + 1));
+    }
+
+    // In ITF, a loop ends in the last state. So a run that leaves its loop has none.
+    session.write("run.txt", &script.replace("\nrepeat\n", "\nrepeat\nheal\n"));
+    assert_eq!(session.run("replay run.txt --itf run.json").code, Some(1));
+    assert_eq!(trace(&session).get("loop"), None);
+}
+
+#[test]
 fn an_audit_is_exported() {
     let mut session = Session::new("export_audit");
     let files = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/59e9f2e/files");
@@ -101,7 +134,7 @@ fn searches_export_their_runs() {
         let found = trace(&session);
         assert_eq!((run.code, found["#meta"]["description"].is_string()), (Some(code), code == 1));
         assert_eq!(session.read("run.mmd").contains("violates"), code == 1);
-        assert_eq!(found["#meta"]["varTypes"]["log"], "Str -> Seq([term: Int, value: Str])");
+        assert_eq!(found["#meta"]["varTypes"]["log"], "Str -> Seq({ term: Int, value: Str })");
         session.run("replay run.txt --itf run.json");
         assert_eq!(found["states"], trace(&session)["states"]);
         session.run(&format!("{line} --save both --itf both")).must_fail(64);

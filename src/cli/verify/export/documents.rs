@@ -46,7 +46,24 @@ impl<'a> Documents<'a> {
         self.itf.is_some()
     }
 
+    /// Notes a line of a scenario, such as `loop`, that stands after the next added step.
+    pub(super) fn mark(&mut self, line: &str) {
+        match (&mut self.itf, line) {
+            (Some((_, itf)), "loop") => itf.begin_loop(),
+            (Some((_, itf)), "repeat") => itf.end_loop(),
+            _ => {}
+        }
+    }
+
     pub(super) fn add(&mut self, step: &Step<'_>) {
+        // A trace has the whole loop, even if the selected steps begin within it.
+        if step.number < *self.numbers.start()
+            && let Some((_, itf)) = &mut self.itf
+            && itf.has_begun_loop()
+        {
+            itf.add(step);
+        }
+
         if !self.numbers.contains(&step.number) || self.overflow.is_some() {
             return;
         }

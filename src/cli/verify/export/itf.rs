@@ -18,11 +18,36 @@ pub(super) struct Itf {
     /// The states, one on each line.
     states: String,
     count: usize,
+    /// The index of the state at the line `loop` of a scenario.
+    loop_start: Option<usize>,
+    /// The index of the state at its line `repeat`.
+    loop_end: Option<usize>,
 }
 
 impl Itf {
     pub(super) fn new(name: &str) -> Itf {
-        Itf { name: name.to_owned(), variables: Vec::new(), states: String::new(), count: 0 }
+        Itf {
+            name: name.to_owned(),
+            variables: Vec::new(),
+            states: String::new(),
+            count: 0,
+            loop_start: None,
+            loop_end: None,
+        }
+    }
+
+    /// Notes that a loop begins in the next state.
+    pub(super) const fn begin_loop(&mut self) {
+        self.loop_start = Some(self.count);
+    }
+
+    /// Notes that the loop ends in the next state.
+    pub(super) const fn end_loop(&mut self) {
+        self.loop_end = Some(self.count);
+    }
+
+    pub(super) const fn has_begun_loop(&self) -> bool {
+        self.loop_start.is_some()
     }
 
     /// Adds the state after a step. Returns the length of all states.
@@ -54,8 +79,16 @@ impl Itf {
         if let Some(Violation { property, why }) = violation {
             meta["description"] = format!("violates {property}: {why}").into();
         }
+
+        // In ITF, a loop ends in the last state. So a run that goes on after its loop has none.
+        let ends_with_loop = self.loop_end.is_some_and(|end| end + 1 == self.count);
+        let lasso = match self.loop_start {
+            Some(start) if ends_with_loop => format!("\"loop\":{start},\n"),
+            _ => String::new(),
+        };
+
         let (variables, states) = (json!(self.variables), self.states);
-        format!("{{\"#meta\":{meta},\n\"vars\":{variables},\n\"states\":[\n{states}\n]}}\n")
+        format!("{{\"#meta\":{meta},\n\"vars\":{variables},\n{lasso}\"states\":[\n{states}\n]}}\n")
     }
 }
 

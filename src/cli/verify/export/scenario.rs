@@ -26,6 +26,9 @@ pub(super) fn export(text: &str, documents: &mut Documents<'_>) -> Result<(), Fa
         frame.violated.retain(|(property, _)| *property != EVALUATION && !known.contains(property));
         known.extend(frame.violated.iter().map(|(property, _)| *property));
         note.extend(notes.before(frame.line));
+        for (line, _) in &marks {
+            documents.mark(line);
+        }
         documents.add(&Step {
             number,
             action: action.as_ref(),
