@@ -66,7 +66,7 @@ IsPrefix(a, b) == Len(a) <= Len(b) /\ Prefix(b, Len(a)) = a
 
 AtLeastAsNew(a, b) == LastTerm(a) > LastTerm(b) \/ (LastTerm(a) = LastTerm(b) /\ Len(a) >= Len(b))
 
-\* The last configuration in a log is in force, committed or not. Other entries have {}.
+\* The configuration of a log is the last one in it, committed or not. Other entries have {}.
 Changes(log)  == {n \in DOMAIN log : log[n].config # {}}
 ConfigOf(log) == IF Changes(log) = {} THEN founders ELSE log[Max(Changes(log))].config
 
@@ -171,7 +171,8 @@ Replicate(i, t, p, n) ==
     /\ acked' = [acked EXCEPT ![t][i] = Max({@, n})]
     /\ UNCHANGED <<electionVars, leaderLog, chosen, applied, readVars>>
 
-\* The leader of term t commits its log up to index n.
+\* The leader of term t commits its log up to index n. The quorum is one of the configuration
+\* at that index, whereas the thesis uses the leader's latest configuration.
 Commit(t, n) ==
     LET Q == {i \in Server : acked[t][i] >= n} IN
     /\ HasLeader(t)                                                 \* term_has_leader
@@ -228,6 +229,19 @@ AnswerRead(r) ==
 
 --------------------------------------------------------------------------------------------
 
+\* These operators choose the arguments whose range depends on the state. In a counterexample,
+\* TLC would call a step just Next if such a quantifier stood there.
+ReplicateStep(i, t) ==
+    \E n \in DOMAIN leaderLog[t], p \in 0 .. Len(durableLog[i]) : Replicate(i, t, p, n)
+
+CommitStep(t) == \E n \in DOMAIN leaderLog[t] : Commit(t, n)
+
+ApplyStep(i, t) == \E n \in DOMAIN durableLog[i] : Apply(i, n, t)
+
+BeginReadStep(id, t, k) == \E n \in DOMAIN leaderLog[t] : BeginRead(id, t, n, k)
+
+AnswerReadStep == \E r \in reads : AnswerRead(r)
+
 Next ==
     \/ \E i \in Server, t \in Term : BumpTerm(i, t)
     \/ \E i \in Server, t \in Term : BecomeCandidate(i, t)
@@ -235,20 +249,37 @@ Next ==
     \/ \E i \in Server, t \in Term : BecomeLeader(i, t)
     \/ \E t \in Term, command \in Command : LeaderAppend(t, command)
     \/ \E t \in Term, config \in Config : ChangeConfiguration(t, config)
-    \/ \E i \in Server, t \in Term :
-           \E n \in DOMAIN leaderLog[t] : \E p \in 0 .. Len(durableLog[i]) : Replicate(i, t, p, n)
-    \/ \E t \in Term : \E n \in DOMAIN leaderLog[t] : Commit(t, n)
-    \/ \E i \in Server, t \in Term : \E n \in DOMAIN durableLog[i] : Apply(i, n, t)
-    \/ \E id \in Read, t \in Term, k \in Round :
-           \E n \in DOMAIN leaderLog[t] : BeginRead(id, t, n, k)
+    \/ \E i \in Server, t \in Term : ReplicateStep(i, t)
+    \/ \E t \in Term : CommitStep(t)
+    \/ \E i \in Server, t \in Term : ApplyStep(i, t)
+    \/ \E id \in Read, t \in Term, k \in Round : BeginReadStep(id, t, k)
     \/ \E t \in Term, k \in Round : BeginRound(t, k)
     \/ \E i \in Server, t \in Term, k \in Round : EchoRound(i, t, k)
-    \/ \E r \in reads : AnswerRead(r)
+    \/ AnswerReadStep
 
 Spec == Init /\ [][Next]_vars
 
 --------------------------------------------------------------------------------------------
 (* The invariants *)
+
+\* The type of each variable.
+TypeOK ==
+    LET Entry   == [term : Term, value : Command \cup {NoOp}, config : Config \cup {{}}]
+        Request == [id : Read, term : Term, index : Nat, round : Round, earlier : Nat] IN
+    /\ durableTerm \in [Server -> Term \cup {0}]
+    /\ durableLog \in [Server -> Seq(Entry)]
+    /\ founders \in FirstConfig
+    /\ candidates \subseteq [term : Term, server : Server, log : Seq(Entry)]
+    /\ votes \subseteq [term : Term, server : Server, candidate : Server]
+    /\ leaders \subseteq [term : Term, server : Server]
+    /\ leaderLog \in [Term -> Seq(Entry)]
+    /\ acked \in [Term -> [Server -> Nat]]
+    /\ chosen \in [Term -> Nat]
+    /\ applied \subseteq [server : Server, index : Nat, entry : Entry]
+    /\ round \in [Term -> Round \cup {0}]
+    /\ echoed \in [Term -> [Server -> Round \cup {0}]]
+    /\ reads \subseteq Request
+    /\ answered \subseteq Request
 
 \* A term has at most one leader.
 ElectionSafety == \A a, b \in leaders : a.term = b.term => a.server = b.server

@@ -51,6 +51,7 @@ fn test_quickly() -> Tally {
     for weakening in WEAKENINGS.iter().filter(|weakening| weakening.model == SCRIPTS) {
         tests.run(&weakening.to_string(), || weakening.must_be_refuted(&tlc));
     }
+    tests.run("false formulas", || specification::false_formulas_must_be_violated(&tlc));
 
     tests.run("the core", || core_runs::must_be_accepted(&tlc, &Exporter::build()?));
     tests.run("refused scenarios", || core_runs::must_be_refused(&Exporter::build()?));

@@ -3,7 +3,7 @@
 use super::core_runs::{self, Judgement, REFUSED_SCENARIOS};
 use super::exporter::Exporter;
 use super::runner::{STACK_OPTION, Tlc, source};
-use super::{read, specification, write};
+use super::{installation, read, specification, write};
 use crate::USAGE_ERROR;
 use crate::numbers::grouped;
 use std::path::Path;
@@ -105,14 +105,29 @@ fn export(scenario: &Path, folder: &Path) -> Result<u8, String> {
     }
     write(&folder.join("Runs.tla"), &runs.module)?;
 
-    let quoted = folder.to_string_lossy().replace('\'', r"'\''");
     println!("Exported {} steps. TLC reports a step that it rejects as a deadlock:", runs.steps);
-    let java = format!("java {STACK_OPTION} -cp \"$TLA2TOOLS_JAR\"");
-    println!("  (cd '{quoted}' && {java} tlc2.TLC -difftrace TraceRaft)");
+    println!("  {}", command_line(folder, installation::known_jar().as_deref()));
     for omission in &runs.omissions {
         println!("INCOMPLETE: the export omits {omission}");
     }
     Ok(if runs.omissions.is_empty() { PASSED } else { INCOMPLETE })
+}
+
+/// Returns the shell command that checks an export. It changes the folder first, so the path of the
+/// jar must be absolute.
+fn command_line(folder: &Path, jar: Option<&Path>) -> String {
+    let quoted = |path: &Path| format!("'{}'", path.to_string_lossy().replace('\'', r"'\''"));
+    let folder = quoted(folder);
+    let jar = jar.map_or_else(|| r#""$TLA2TOOLS_JAR""#.to_owned(), quoted);
+    format!("(cd {folder} && java {STACK_OPTION} -cp {jar} tlc2.TLC -difftrace TraceRaft)")
+}
+
+#[test]
+fn the_command_of_an_export_has_the_path_of_a_known_jar() {
+    let known = command_line(Path::new("run"), Some(Path::new("/it's/tla2tools.jar")));
+    assert!(known.contains(r"-cp '/it'\''s/tla2tools.jar' "), "{known}");
+    let unknown = command_line(Path::new("run"), None);
+    assert!(unknown.contains(r#"-cp "$TLA2TOOLS_JAR" "#), "{unknown}");
 }
 
 #[test]

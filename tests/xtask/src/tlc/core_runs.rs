@@ -110,8 +110,8 @@ fn check(tlc: &Tlc, name: &str, runs: &Runs) -> Result<Option<(Rejection, String
             Some(rejection) => Ok(Some((rejection, log))),
             None => Err(format!("TLC rejects a step, and its trace is unreadable; see {log}")),
         },
-        Verdict::Violated { invariant } => {
-            Err(format!("Raft.tla allows a run that violates {invariant}; see {log}"))
+        Verdict::Violated { property } => {
+            Err(format!("Raft.tla allows a run that violates {property}; see {log}"))
         }
     }
 }

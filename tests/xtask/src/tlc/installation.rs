@@ -54,6 +54,15 @@ pub(super) fn find_jar() -> Result<PathBuf, String> {
     Ok(jar)
 }
 
+/// Returns the absolute path of the jar that [`find_jar`] would use, but installs nothing.
+pub(super) fn known_jar() -> Option<PathBuf> {
+    if let Some(named) = std::env::var_os(VARIABLE) {
+        return named_jar(Path::new(&named)).ok();
+    }
+    let jar = workspace_root().join(PINNED_JAR);
+    compare_checksum(&jar, PINNED_SHA_256).is_ok().then_some(jar)
+}
+
 fn require(program: &Program) -> Result<(), String> {
     program.ensure().map_err(|missing| format!("{missing}; to get it: {}", program.install))
 }

@@ -15,6 +15,12 @@ const SEARCHES: &str = "target/tlc/searches";
 /// TLC recurses deeply when it parses and evaluates long runs.
 pub(super) const STACK_OPTION: &str = "-Xss16m";
 
+// The exit codes of TLC that are verdicts.
+const NO_ERROR: i32 = 0;
+const DEADLOCK: i32 = 11;
+const INVARIANT_VIOLATED: i32 = 12;
+const PROPERTY_VIOLATED: i32 = 13;
+
 /// Reads a file of [`MODULES`].
 pub(super) fn source(file: &str) -> Result<String, String> {
     read(&workspace_root().join(MODULES).join(file))
@@ -39,8 +45,9 @@ pub(super) enum Verdict {
     Holds {
         states: u64,
     },
+    /// An invariant or another property is false.
     Violated {
-        invariant: String,
+        property: String,
     },
     Deadlock,
 }
@@ -72,8 +79,9 @@ impl Tlc {
         let folder = workspace_root().join(&relative);
         prepare(&folder, search)?;
 
+        // The garbage collector is left to the user: Java refuses to start if two are selected.
         let mut java = Command::new("java");
-        java.args(["-XX:+UseSerialGC", STACK_OPTION, "-Duser.home=.", "-Djava.io.tmpdir=."]);
+        java.args([STACK_OPTION, "-Duser.home=.", "-Djava.io.tmpdir=."]);
         if !search.is_long {
             java.arg("-XX:TieredStopAtLevel=1");
         }
@@ -84,7 +92,7 @@ impl Tlc {
         let output = String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned();
         let log = format!("{relative}/output.txt");
         write(&workspace_root().join(&log), &output)?;
-        match verdict(&output, ended.status.success()) {
+        match verdict(&output, ended.status.code()) {
             Some(verdict) => Ok(Report { verdict, output, log }),
             None => Err(format!("TLC has no verdict: {}; see {log}", first_error(&output))),
         }
@@ -109,22 +117,31 @@ fn prepare(folder: &Path, search: &Search<'_>) -> Result<(), String> {
     write(&folder.join(".tlaplus/esc.txt"), "NO_STATISTICS\n")
 }
 
-fn verdict(output: &str, has_succeeded: bool) -> Option<Verdict> {
-    if let Some(error) = output.lines().find_map(|line| line.strip_prefix("Error: ")) {
-        if error.starts_with("Deadlock reached") {
-            return Some(Verdict::Deadlock);
+/// Takes the kind of verdict from the exit code, because the wording differs between versions.
+fn verdict(output: &str, exit_code: Option<i32>) -> Option<Verdict> {
+    match exit_code? {
+        NO_ERROR => {
+            let (before, _) = output.rsplit_once(" distinct states found, 0 states left")?;
+            let states: u64 = before.rsplit(' ').next()?.parse().ok()?;
+            // TLC also finds no error if there is no initial state.
+            (states > 0).then_some(Verdict::Holds { states })
         }
-        let (invariant, _) = error.strip_prefix("Invariant ")?.split_once(" is violated")?;
-        return Some(Verdict::Violated { invariant: invariant.to_owned() });
+        DEADLOCK => Some(Verdict::Deadlock),
+        INVARIANT_VIOLATED | PROPERTY_VIOLATED => {
+            let property = violated_name(output).unwrap_or("a property");
+            Some(Verdict::Violated { property: property.to_owned() })
+        }
+        _ => None,
     }
-    if !has_succeeded || !output.contains("No error has been found") {
-        return None;
-    }
+}
 
-    let (before, _) = output.rsplit_once(" distinct states found, 0 states left")?;
-    let states: u64 = before.rsplit(' ').next()?.parse().ok()?;
-    // TLC also finds no error if there is no initial state.
-    (states > 0).then_some(Verdict::Holds { states })
+/// Returns the name of the violated formula. Older versions of TLC name no temporal property.
+fn violated_name(output: &str) -> Option<&str> {
+    let error = output.lines().find_map(|line| line.strip_prefix("Error: "))?;
+    let kinds = ["Invariant ", "Property ", "Action property ", "Temporal property "];
+    let rest = kinds.iter().find_map(|kind| error.strip_prefix(kind))?;
+    let (name, _) = rest.split_once(" is violated").or_else(|| rest.split_once(" was violated"))?;
+    Some(name)
 }
 
 fn first_error(output: &str) -> &str {
@@ -144,18 +161,25 @@ mod tests {
 
     #[test]
     fn only_a_finished_search_of_some_states_holds() {
-        assert_eq!(verdict(&completed(7), true), Some(Verdict::Holds { states: 7 }));
-        assert_eq!(verdict(&completed(7), false), None);
-        assert_eq!(verdict(&completed(0), true), None);
-        assert_eq!(verdict("", true), None);
+        assert_eq!(verdict(&completed(7), Some(0)), Some(Verdict::Holds { states: 7 }));
+        assert_eq!(verdict(&completed(7), Some(1)), None);
+        assert_eq!(verdict(&completed(7), None), None);
+        assert_eq!(verdict(&completed(0), Some(0)), None);
+        assert_eq!(verdict("", Some(0)), None);
     }
 
     #[test]
     fn only_violations_and_deadlocks_are_refutations() {
-        let violated = Verdict::Violated { invariant: "LogMatching".to_owned() };
-        assert_eq!(verdict("Error: Invariant LogMatching is violated.", false), Some(violated));
-        assert_eq!(verdict("Error: Deadlock reached.", false), Some(Verdict::Deadlock));
-        assert_eq!(verdict("Error: Could not find or load main class tlc2.TLC", false), None);
-        assert_eq!(verdict("Error: Assumption line 3 of module TraceRaft is false.", false), None);
+        for (output, exit_code, name) in [
+            ("Error: Invariant LogMatching is violated.", 12, "LogMatching"),
+            ("Error: Action property NoVote is violated.", 13, "NoVote"),
+            ("Error: Temporal properties were violated.", 13, "a property"),
+        ] {
+            let violated = Verdict::Violated { property: name.to_owned() };
+            assert_eq!(verdict(output, Some(exit_code)), Some(violated));
+        }
+        assert_eq!(verdict("", Some(11)), Some(Verdict::Deadlock));
+        assert_eq!(verdict("Error: Could not find or load main class tlc2.TLC", Some(1)), None);
+        assert_eq!(verdict("Error: Assumption line 3 of module Raft is false.", Some(10)), None);
     }
 }

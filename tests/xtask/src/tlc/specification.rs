@@ -74,7 +74,7 @@ pub(super) fn search(model: &str) -> Result<Search<'_>, String> {
 pub(super) fn states(Report { verdict, log, .. }: Report) -> Result<u64, String> {
     match verdict {
         Verdict::Holds { states } => Ok(states),
-        Verdict::Violated { invariant } => Err(format!("VIOLATED {invariant}; see {log}")),
+        Verdict::Violated { property } => Err(format!("VIOLATED {property}; see {log}")),
         Verdict::Deadlock => Err(format!("a state has no successor; see {log}")),
     }
 }
@@ -100,6 +100,32 @@ pub(super) fn must_hold(tlc: &Tlc, model: &str) -> Result<String, String> {
     Ok(format!("{finding}; the Rust version has as many"))
 }
 
+/// Tests that TLC's refutation of each kind of formula is a verdict, and that `TypeOK` can fail.
+pub(super) fn false_formulas_must_be_violated(tlc: &Tlc) -> Result<String, String> {
+    const MODEL: &str = "MCJoint";
+    const FALSE_FORMULAS: &str = "NoVote == [][votes' = votes]_vars\nSomeVote == <>(votes # {})";
+
+    let raft = source("Raft.tla")?.replace("Spec ==", &format!("{FALSE_FORMULAS}\nSpec =="));
+    // A negative term has the wrong type.
+    let raft = raft.replace("Max({@, t})", "0 - t");
+    let bounds = Config::read(MODEL)?.bounds.replace("MaxLog = 3", "MaxLog = 0");
+
+    for (keyword, name) in
+        [("INVARIANT", "TypeOK"), ("PROPERTY", "NoVote"), ("PROPERTY", "SomeVote")]
+    {
+        let report = tlc.run(&Search {
+            name: &format!("{MODEL}-false-{name}"),
+            config: format!("{bounds}{keyword} {name}\n"),
+            other_module: Some(("Raft", &raft)),
+            ..search(MODEL)?
+        })?;
+        if !matches!(report.verdict, Verdict::Violated { .. }) {
+            return Err(format!("expected a violation of {name}; see {}", report.log));
+        }
+    }
+    Ok("violated, as expected".to_owned())
+}
+
 /// Returns the definition of an action in the text of `Raft.tla`. It ends at an empty line.
 pub(super) fn definition<'a>(raft: &'a str, action: &str) -> Option<&'a str> {
     let start = raft.find(&format!("\n{action}("))?;
@@ -111,14 +137,32 @@ pub(super) fn guard_name(line: &str) -> Option<&str> {
     line.split_once(" \\* ").map(|(_, name)| name)
 }
 
+/// Returns the disjuncts of `Next`, each as its quantifiers and the name of its operator.
+#[cfg(test)]
+fn disjuncts(raft: &str) -> Vec<(&str, &str)> {
+    let (_, rest) = raft.split_once("\nNext ==").unwrap();
+    let (next, _) = rest.split_once("\n\n").unwrap();
+    next.split("\\/").skip(1).map(split_at_operator).collect()
+}
+
+/// Splits a formula such as `\E x \in S : Operator(x)` into its quantifiers and the operator's name.
+#[cfg(test)]
+fn split_at_operator(formula: &str) -> (&str, &str) {
+    let (quantifiers, call) = formula.rsplit_once(':').unwrap_or(("", formula));
+    (quantifiers, call.split('(').next().unwrap().trim())
+}
+
 /// Returns the actions of `Next`, each with the names of its guards.
 #[cfg(test)]
 pub(super) fn actions(raft: &str) -> Vec<(&str, Vec<&str>)> {
-    let next = raft.split("\nNext ==").nth(1).and_then(|rest| rest.split("\n\n").next());
     let mut actions = Vec::new();
-    for call in next.unwrap().lines().filter(|line| line.ends_with(')')) {
-        let (_, call) = call.rsplit_once(": ").unwrap();
-        let (action, _) = call.split_once('(').unwrap();
+    for (_, mut action) in disjuncts(raft) {
+        // Such an operator only chooses the remaining arguments of an action.
+        if action.ends_with("Step") {
+            let (_, rest) = raft.split_once(&format!("\n{action}")).unwrap();
+            let (body, _) = rest.split_once("\n\n").unwrap();
+            (_, action) = split_at_operator(body);
+        }
         let guards = definition(raft, action).unwrap().lines().filter_map(guard_name);
         actions.push((action, guards.collect()));
     }
@@ -127,7 +171,7 @@ pub(super) fn actions(raft: &str) -> Vec<(&str, Vec<&str>)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Config, actions, source};
+    use super::{Config, actions, disjuncts, source};
     use crate::workspace_root;
     use std::fs;
 
@@ -172,6 +216,19 @@ mod tests {
         let stated = actions(&raft).into_iter().map(|(name, guards)| (name.to_owned(), guards));
         assert_eq!(Vec::from_iter(stated), proved);
         assert!(!proved.is_empty());
+    }
+
+    /// TLC calls a step just `Next` if a quantifier of its disjunct ranges over a variable.
+    #[test]
+    fn the_quantifiers_of_next_range_over_constants() {
+        let raft = source("Raft.tla").unwrap();
+        for (quantifiers, operator) in disjuncts(&raft) {
+            for rest in quantifiers.split("\\in ").skip(1) {
+                let set = first_word(rest).trim_end_matches(',');
+                let constants = ["Server", "Term", "Command", "Config", "Read", "Round"];
+                assert!(constants.contains(&set), "{operator} ranges over {set}");
+            }
+        }
     }
 
     #[test]

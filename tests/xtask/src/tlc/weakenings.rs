@@ -142,7 +142,7 @@ fn replace_guard(raft: &str, guard: &str, condition: &str) -> Result<String, Str
 
 #[cfg(test)]
 mod tests {
-    use super::{Config, REMOVED, UNNEEDED, WEAKENINGS, replace_guard, source};
+    use super::{Config, REMOVED, SCRIPTS, UNNEEDED, WEAKENINGS, replace_guard, source};
     use crate::tlc::specification::{actions, models};
     use std::collections::BTreeSet;
 
@@ -181,7 +181,11 @@ mod tests {
         for model in ours {
             let of_model = WEAKENINGS.iter().filter(|weakening| weakening.model == model);
             let violated = BTreeSet::from_iter(of_model.map(|weakening| weakening.invariant));
-            let listed = Config::read(&model).unwrap().invariants;
+            let mut listed = Config::read(&model).unwrap().invariants;
+            if model != SCRIPTS {
+                // No guard protects the types, so an edit of an action shows that they can fail.
+                assert_eq!(listed.remove(0), "TypeOK", "{model}");
+            }
             assert_eq!(BTreeSet::from_iter(listed.iter().map(String::as_str)), violated, "{model}");
         }
     }
