@@ -523,7 +523,20 @@ impl Protocol {
         if durable >= index {
             return Ok(());
         }
-        let why = format!("in that term it has synced the leader's entries only up to {durable}");
+
+        let term_at = |log| self.logs.at(log, index).map(|entry| entry.term);
+        let why = match (term_at(log), term_at(self.leader_log(term))) {
+            (None, _) => {
+                format!("in that term it has synced the leader's entries only up to {durable}")
+            }
+            (Some(_), None) => {
+                format!("no leader of that term is known to have an entry at index {index}")
+            }
+            (Some(own), Some(led)) => format!(
+                "its durable entry at index {index} is not the leader's: it has term {own}, and \
+                 the leader's has term {led}"
+            ),
+        };
         let is_final = self.logs.last_index(log) < index || self.leader(term).is_some();
         Err(Broken { is_final, ..Broken::finally(ACK_IS_DURABLE, why) }.into())
     }

@@ -36,6 +36,31 @@ fn a_write_that_would_have_let_the_step_pass_is_named() {
 }
 
 #[test]
+fn an_acknowledgement_of_a_wrong_entry_names_the_entry() {
+    let second =
+        "ELECTED; c candidate 2 c 0; c sync; b follower 2 c 0; b sync; c leader 2 c 0 0 2z";
+    let kept = "a follower 2 - 0; a sync";
+    let conflict = "its durable entry at index 1 is not the leader's: it has term 1, and the \
+                    leader's has term 2";
+    for (script, expected) in [
+        (format!("{kept}; a ack 2 1"), format!("but {conflict}")),
+        (
+            format!("{kept}; a ack 2 2"),
+            "but no leader of that term is known to have an entry at index 2".into(),
+        ),
+        (
+            format!("{kept}; a follower 2 - 0 0 2z; a ack 2 1"),
+            format!("{conflict}; server a took index 1 in line 16, but has not synced that"),
+        ),
+        ("b ack 2 1".into(), "it has synced the leader's entries only up to 0".into()),
+    ] {
+        let found = report(&format!("{second}; {script}")).violation.expect("a violation");
+        assert_eq!(found.rule, "AckIsDurable");
+        assert!(found.why.ends_with(&expected), "{}", found.why);
+    }
+}
+
+#[test]
 fn a_refused_sync_names_its_state() {
     let found = report("ELECTED; b follower 1 a 0 0 1z; a sync; b sync").violation.expect("one");
     assert_eq!((found.line, found.state_line), (11, Some(9)));
