@@ -38,6 +38,23 @@ sequenceDiagram
     end
 ";
 
+const TWO_CANDIDACIES: &str = "\
+scenario version=1
+setting servers=3 network=faulty
+election_timeout n1
+sync n1 1
+election_timeout n1
+sync n1 1
+deliver n1>n2@1 RequestVote last=0@0
+sync n2 1
+deliver n1>n2@2 RequestVote last=0@0
+sync n2 1
+deliver n2>n1@1 VoteGranted
+deliver n2>n1@2 VoteGranted
+drop n1>n3@1 RequestVote last=0@0
+end
+";
+
 fn trace(session: &Session) -> Value {
     serde_json::from_str(&session.read("run.json")).expect("JSON")
 }
@@ -105,6 +122,44 @@ fn a_lasso_has_the_index_at_which_its_loop_begins() {
     session.write("run.txt", &script.replace("\nrepeat\n", "\nrepeat\nheal\n"));
     assert_eq!(session.run("replay run.txt --itf run.json").code, Some(1));
     assert_eq!(trace(&session).get("loop"), None);
+}
+
+#[test]
+fn diagrams_show_a_second_candidacy_and_a_stale_vote() {
+    let mut session = Session::new("export_terms");
+    session.write("run.txt", TWO_CANDIDACIES);
+    let text = session.run("replay run.txt --mermaid run.mmd").stdout;
+    for step in [
+        "election timeout; n1: candidate of term 2\n",
+        "RequestVote last=0@0 (term 2)\n",
+        "VoteGranted (term 1)\n",
+        "VoteGranted; n1: leader of term 2\n",
+        "RequestVote last=0@0 is lost (term 1)\n",
+    ] {
+        assert!(text.contains(step), "{step}{text}");
+    }
+
+    let diagram = session.read("run.mmd");
+    let candidacy = "3. election timeout\n    Note over n1: candidate of term 2\n";
+    assert!(diagram.contains(candidacy), "{diagram}");
+}
+
+#[test]
+fn a_mermaid_diagram_marks_only_the_selected_properties() {
+    let mut session = Session::new("export_selection");
+    session.write("own.tla", "NoLeader == \\A i \\in Server : state[i] # Leader\n");
+    let mut marked = |line: &str| {
+        session.run(&format!("{line} --mermaid run.mmd"));
+        let diagram = session.read("run.mmd");
+        let marks = diagram.split(": violates ").skip(1);
+        marks.filter_map(|mark| Some(mark.split_once('#')?.0.to_owned())).collect::<Vec<String>>()
+    };
+
+    // This run first violates TermMonotonic, Refinement and VoteOnce.
+    let check = "check small --elections 2 --crashes 0 --commands 0 --wipes 1 --save run.txt";
+    assert_eq!(marked(&format!("{check} --property ElectionSafety")), ["ElectionSafety"]);
+    assert_eq!(marked("replay run.txt"), ["ElectionSafety"]);
+    assert_eq!(marked("replay run.txt --invariant own.tla"), ["NoLeader", "ElectionSafety"]);
 }
 
 #[test]

@@ -43,7 +43,8 @@ pub(crate) fn diagram(text: &str) -> Result<String, ScenarioError> {
     let (mut out, mut notes, mut number) = (String::new(), Notes::of(text), 0);
     let end =
         abridged_frames(&Scenario::parse(text)?, |AbridgedFrame { mut frame, marks, .. }| {
-            let events = events(&servers, &frame);
+            let action = frame.action.as_ref().and_then(|text| text.parse::<Action>().ok());
+            let step = action.map(|action| (description(&action, &servers, &frame), action));
             update(&mut servers, &mut frame);
             if number == 0 {
                 let names = servers.iter().map(|server| format!("{:LANE$}", server.id));
@@ -52,10 +53,9 @@ pub(crate) fn diagram(text: &str) -> Result<String, ScenarioError> {
             if let Some(note) = notes.before(frame.line) {
                 let _ = writeln!(out, "      # {note}");
             }
-            if let Some(action) = frame.action.and_then(|text| text.parse::<Action>().ok()) {
+            if let Some((description, action)) = step {
                 let lanes = lanes(&action, &servers, &frame.configuration);
-                let text = [vec![label(&action)], events].concat();
-                let _ = writeln!(out, "{number:4}. {lanes} {}", text.join("; "));
+                let _ = writeln!(out, "{number:4}. {lanes} {description}");
             }
             out.extend(marks.iter().map(|(_, meaning)| format!("      == {meaning}\n")));
             number += 1;
@@ -138,13 +138,35 @@ pub(crate) fn label(action: &Action) -> String {
     }
 }
 
-/// Describes the new roles and commit indices, refused changes, and the violated properties.
-fn events(before: &[ServerFrame], frame: &Frame) -> Vec<String> {
+/// Describes an action and its effects. A message shows its term if its receiver had another one.
+fn description(action: &Action, before: &[ServerFrame], frame: &Frame) -> String {
+    let mut text = label(action);
+    if let Action::Deliver(message) | Action::Duplicate(message) | Action::Drop(message) = action {
+        let receiver = &before[message.to.get() as usize - 1];
+        if message.term.0 != receiver.term {
+            let _ = write!(text, " (term {})", message.term);
+        }
+    }
+
+    for event in events(action, before, frame) {
+        let _ = write!(text, "; {event}");
+    }
+    text
+}
+
+/// Returns whether diagrams name the new term of a server that keeps its role. They do not for a
+/// follower that adopts the term of a message, because the message shows that term.
+pub(crate) fn names_new_term(action: &Action, role: &str) -> bool {
+    role != "follower" || matches!(action, Action::ElectionTimeout(_) | Action::HeartbeatTimeout(_))
+}
+
+/// Describes the new roles, terms and commit indices, refused changes, and the violated properties.
+fn events(action: &Action, before: &[ServerFrame], frame: &Frame) -> Vec<String> {
     let mut events = Vec::new();
     for (before, after) in before.iter().zip(&frame.servers) {
         let Some(after) = after else { continue };
         let (id, role, term, commit) = (&after.id, after.role, after.term, after.commit);
-        if before.role != role {
+        if before.role != role || (before.term != term && names_new_term(action, role)) {
             events.push(format!("{id}: {role} of term {term}"));
         }
         if before.commit < commit {

@@ -76,7 +76,8 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     print(&(difference + &passed + &report(&run, custom, &text)))?;
     explore::save_page(html, &file.display().to_string(), &text)?;
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    arguments.export.scenario(&name, &text, &run)?;
+    let selected = if is_own_run { Vec::new() } else { custom.names().collect() };
+    arguments.export.scenario(&name, &text, &run, &selected)?;
     if run.violation.is_none() {
         return Ok(Conclusion::of_finished(custom).exit());
     }

@@ -4,9 +4,9 @@
 
 use super::step::Step;
 use crate::cli::shell::escape;
-use crate::cli::verify::diagram::label;
+use crate::cli::verify::diagram::{label, names_new_term};
 use quorate_cluster::{Action, Server};
-use quorate_core::{Index, Role};
+use quorate_core::{Index, Role, Term};
 use quorate_specification::Violation;
 use std::fmt::Write;
 
@@ -29,6 +29,7 @@ pub(super) struct Mermaid {
 /// The parts of a server whose changes the diagram shows.
 struct Summary {
     role: &'static str,
+    term: Term,
     commit: Index,
 }
 
@@ -39,7 +40,7 @@ impl Summary {
             Role::Candidate(_) => "candidate",
             Role::Leader(_) => "leader",
         };
-        Summary { role, commit: state.commit_index }
+        Summary { role, term: state.current_term, commit: state.commit_index }
     }
 }
 
@@ -60,7 +61,7 @@ impl Mermaid {
             Some(action) => {
                 step.note.into_iter().for_each(|note| self.note_all(note));
                 self.action(step.number, action);
-                self.changes(step);
+                self.changes(action, step);
             }
         }
         self.known = step.servers.iter().map(|server| Summary::of(server)).collect();
@@ -93,10 +94,10 @@ impl Mermaid {
     /// Describes the servers that are not new.
     fn describe_servers(&mut self, step: &Step<'_>) {
         for server in step.servers.iter().filter(|server| server.state.current_term.0 > 0) {
-            let (Summary { role, commit }, state) = (Summary::of(server), &server.state);
-            let (id, term, last) = (state.id, state.current_term, state.log.last_position());
+            let Summary { role, term, commit } = Summary::of(server);
+            let last = server.state.log.last_position();
             let text = format!("{role} of term {term}, last entry {last}, commit index {commit}");
-            self.line(&format!("Note over {id}"), &text);
+            self.line(&format!("Note over {}", server.state.id), &text);
         }
     }
 
@@ -126,13 +127,13 @@ impl Mermaid {
         self.line(&place, &format!("{number}. {}{term}", label(action)));
     }
 
-    /// Notes new roles and commit indices.
-    fn changes(&mut self, step: &Step<'_>) {
+    /// Notes new roles, terms and commit indices.
+    fn changes(&mut self, action: &Action, step: &Step<'_>) {
         for (server, before) in step.servers.iter().zip(std::mem::take(&mut self.known)) {
-            let (Summary { role, commit }, state) = (Summary::of(server), &server.state);
-            let place = format!("Note over {}", state.id);
-            if role != before.role {
-                self.line(&place, &format!("{role} of term {}", state.current_term));
+            let Summary { role, term, commit } = Summary::of(server);
+            let place = format!("Note over {}", server.state.id);
+            if role != before.role || (term != before.term && names_new_term(action, role)) {
+                self.line(&place, &format!("{role} of term {term}"));
             }
             if commit > before.commit {
                 self.line(&place, &format!("commit index {commit}"));

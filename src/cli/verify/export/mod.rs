@@ -52,12 +52,21 @@ impl Export {
         Ok(())
     }
 
-    /// Exports the run of a scenario, up to its verdict.
-    pub(crate) fn scenario(&self, name: &str, text: &str, run: &Replay) -> Result<(), Failure> {
+    /// Exports the run of a scenario, up to its verdict. A diagram marks the property of that
+    /// verdict, and the `selected` ones.
+    pub(crate) fn scenario(
+        &self,
+        name: &str,
+        text: &str,
+        run: &Replay,
+        selected: &[&str],
+    ) -> Result<(), Failure> {
         let Some(mut documents) = self.begin(name, run.performed.len() as u64) else {
             return Ok(());
         };
-        scenario::export(text, &mut documents)?;
+        let mut marked = selected.to_vec();
+        marked.extend(run.violation.iter().map(|found| found.property));
+        scenario::export(text, &marked, &mut documents)?;
         documents.save(run.violation.as_ref())
     }
 
@@ -65,7 +74,8 @@ impl Export {
     pub(crate) fn found(&self, run: &Counterexample, is_goal: bool) -> Result<(), Failure> {
         let Counterexample { property, why, steps, script, .. } = run;
         let Some(mut documents) = self.begin(property, steps.len() as u64) else { return Ok(()) };
-        scenario::export(script, &mut documents)?;
+        let marked = (!is_goal).then_some(*property);
+        scenario::export(script, marked.as_slice(), &mut documents)?;
         documents.save((!is_goal).then_some(&Violation { property, why: why.clone() }))
     }
 

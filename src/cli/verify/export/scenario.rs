@@ -5,12 +5,18 @@ use super::step::Step;
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_cluster::{Action, Server};
 use quorate_explorer::Notes;
-use quorate_specification::custom::EVALUATION;
 use quorate_specification::{AbridgedFrame, CheckedCluster, Scenario, abridged_frames, guarded};
 
 /// Runs a scenario. Frames have the actions, lines and violations, but no whole logs. So a second
 /// cluster repeats the actions.
-pub(super) fn export(text: &str, documents: &mut Documents<'_>) -> Result<(), Failure> {
+///
+/// Frames check all properties, whichever the user has selected. The steps keep only the violations
+/// of the `marked` ones.
+pub(super) fn export(
+    text: &str,
+    marked: &[&str],
+    documents: &mut Documents<'_>,
+) -> Result<(), Failure> {
     let fail = |error| Failure::new(Exit::BadData, error);
     let scenario = Scenario::parse(text).map_err(fail)?;
     let (mut notes, mut note) = (Notes::of(text), Vec::<String>::new());
@@ -23,7 +29,9 @@ pub(super) fn export(text: &str, documents: &mut Documents<'_>) -> Result<(), Fa
             // The action is possible, and the frame reports a failed assertion.
             let _ = guarded(|| cluster.perform(&parameters, action));
         }
-        frame.violated.retain(|(property, _)| *property != EVALUATION && !known.contains(property));
+        frame
+            .violated
+            .retain(|(property, _)| marked.contains(property) && !known.contains(property));
         known.extend(frame.violated.iter().map(|(property, _)| *property));
         note.extend(notes.before(frame.line));
         for (line, _) in &marks {
