@@ -69,7 +69,7 @@ remedies! {
         `checked_rem`. For a bool, write `flag = flag || a != b`"
     DIVISOR "Use a positive constant, as in `a / 2`"
     CAST "Write `u64::try_from(count).unwrap_or(0)` or `usize::try_from(a).unwrap_or(usize::MAX)`. \
-        Both need a value of 64 bits"
+        Both need a value of 64 bits, so widen a smaller one with `u64::from(id.get())`"
     CONVERT "Use `collect::<Vec<u64>>()`, `u64::try_from(count)`, a loop, or a function of your own"
     INDEX "Write `list.get(k)` or `queue.get_mut(k)`"
     RANGE "Write a range with both ends, or `.skip(1)` on an iterator"

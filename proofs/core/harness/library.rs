@@ -120,6 +120,9 @@ impl Bool {
     pub fn then_some(self, value: _) -> _ {
         ite(self, Some(value), None)
     }
+    fn widened(self) -> u64 {
+        ite(self, 1, 0)
+    }
 }
 
 /// Returns a number with the type of `a` and `b`.
@@ -137,12 +140,19 @@ fn of_64_bits(number: _) -> u64 {
     if is_wide(number) {
         number
     } else {
-        refuse("an integer that may not have 64 bits", "Use `u64`, as in `1u64` or `x: u64`")
+        refuse(
+            "an integer that may not have 64 bits",
+            "Use `u64`, as in `1u64`, `x: u64` or `u64::from(id.get())`",
+        )
     }
 }
 
 impl u64 {
     pub const MAX: u64 = 18_446_744_073_709_551_615;
+    /// Rust has this conversion only for types whose values all fit.
+    pub fn from(value: _) -> u64 {
+        value.widened()
+    }
     pub fn try_from(number: _) -> _ {
         Ok(of_64_bits(number))
     }
@@ -164,6 +174,9 @@ impl NonZeroU32 {
 /// No integer of the core is negative, because it can make none.
 impl Int {
     pub fn get(self) -> u32 {
+        self
+    }
+    fn widened(self) -> u64 {
         self
     }
     pub fn saturating_add(self, other: _) -> _ {

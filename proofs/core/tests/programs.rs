@@ -28,7 +28,7 @@ macro_rules! programs {
 }
 programs!(arithmetic comparisons assignments order_of_evaluation patterns options closures loops
     reading_lists changing_lists searches adaptors filters changing_elements conversions
-    changing_options cutting_lists positions remedies);
+    changing_options cutting_lists positions remedies widening);
 
 pub(crate) fn sample(seed: u64) -> Sample {
     let random = &mut fastrand::Rng::with_seed(seed);

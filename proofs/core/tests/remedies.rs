@@ -8,7 +8,7 @@ use crate::sources::{rows, source};
 #[test]
 fn each_quoted_form_occurs_in_the_samples() {
     let (samples, library) = (source("tests/samples.rs"), source("harness/library.rs"));
-    let of_library = library.split("refuse(\"").skip(1).filter_map(|call| call.split('"').nth(2));
+    let of_library = library.split("refuse(").skip(1).filter_map(|call| call.split('"').nth(3));
     for remedy in Remedy::ALL.iter().copied().chain(of_library) {
         assert!(remedy.starts_with(char::is_uppercase), "`{remedy}` is no sentence");
         let missing = remedy.split('`').skip(1).step_by(2).find(|form| !samples.contains(form));

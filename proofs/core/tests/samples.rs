@@ -319,6 +319,14 @@ pub(crate) fn remedies(&mut Sample { mut a, b, mut flag, .. }: &mut Sample) -> (
     (flag, Figure::default())
 }
 
+pub(crate) fn widening(s: &mut Sample) -> [u64; 5] {
+    let number = if s.a < s.b { 4_294_967_295u32 } else { 7 };
+    let inferred: u64 = number.into();
+    let sum = u64::from(number).saturating_add(1);
+    let id = NonZeroU32::new(number).map_or(0, |id| u64::from(id.get()));
+    [inferred, sum, id, u64::from(s.a), u64::from(s.flag)]
+}
+
 pub(crate) fn conversions(s: &mut Sample) -> (Index, Pair, Option<u64>) {
     let index: Index = s.pair.into();
     s.pair = s.list.iter().cloned().collect();
