@@ -31,6 +31,7 @@ mod replay;
 mod servers;
 mod session;
 mod show;
+mod show_faults;
 mod simulate;
 mod simulate_servers;
 mod snapshots;

@@ -11,7 +11,7 @@ const ELECTED: &str =
     "scenario version=1\nsetting servers=3 network=faulty\nelect n1 {n2}\nsettle {n1,n2}\nend\n";
 
 /// Checks that a saved run holds, and ends in a state in which an expression is true.
-fn must_end_with(saved: &str, expression: &str) {
+pub(crate) fn must_end_with(saved: &str, expression: &str) {
     let run = replay(&Scenario::parse(saved).expect("a scenario")).expect("it replays");
     assert_eq!(run.violation, None, "{saved}");
     let ending = Properties::until(expression).unwrap().check_state(&run.end);
@@ -121,7 +121,7 @@ fn bounds_decide_the_answer_and_the_report_names_them() {
         "show leader_elected --refinement yes",
         "show leader_elected --leader-timeouts ordered",
         "show leader_elected --model standard --duplicates 1",
-        "show leader_elected --from figure-8 --model pair --crashes 2",
+        "show leader_elected --from figure-8 --model pair --servers 2",
     ]);
     session.end();
 }
@@ -161,7 +161,7 @@ fn a_scenario_is_continued() {
 }
 
 #[test]
-fn a_search_from_a_scenario_never_says_unreachable() {
+fn a_search_from_a_scenario_without_bounds_never_says_unreachable() {
     let mut session = Session::new("show_from_incomplete");
     session.write("start.txt", ELECTED);
     let run = session.run("show --from start.txt --until FALSE --time-limit 0.2s");
@@ -183,7 +183,7 @@ fn a_search_from_a_scenario_stops_before_the_limit_of_the_process() {
 fn a_scenario_that_cannot_be_continued_is_refused() {
     let mut session = Session::new("show_from_refused");
     let ending = |line: &str| ELECTED.replace("end", &format!("{line}\nend"));
-    session.write("calm.txt", ending("calm").replace("version=1", "version=3"));
+    session.write("calm.txt", ending("calm\nsettle").replace("version=1", "version=3"));
     session.write("expects.txt", ending("expect violated ElectionSafety"));
     session.write("impossible.txt", ending("sync n1 1"));
     session.write("own.txt", ending("> Nobody == leaders = {}").replace("version=1", "version=2"));

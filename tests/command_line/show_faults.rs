@@ -1,0 +1,119 @@
+//! `show --from` keeps the faults of its scenario, and can rule a situation out.
+
+use crate::session::{Run, Session};
+use crate::show::must_end_with;
+
+/// n1 leads term 1, and all servers have its no-op.
+const SETTLED: &str =
+    "scenario version=3\nsetting servers=3 network=faulty\nelect n1 {n2}\nsettle\n";
+
+const ISOLATE_N1: &str = "cut n1>n2\ncut n2>n1\ncut n1>n3\ncut n3>n1\n";
+
+/// The leader of term 1 has committed a command.
+const COMMITS: &str =
+    r"\E i \in Server : state[i] = Leader /\ currentTerm[i] = 1 /\ commitIndex[i] = 2";
+
+const ONE_COMMAND: &str = "--elections 0 --crashes 0 --commands 1";
+
+/// Asks a question after some more lines of [`SETTLED`].
+fn ask(session: &mut Session, lines: &str, options: &str, expression: &str) -> Run {
+    session.write("start.txt", format!("{SETTLED}{lines}end\n"));
+    let mut words = vec!["show", "--from", "start.txt", "--until", expression];
+    words.extend(options.split_whitespace());
+    session.run_with(&words)
+}
+
+#[track_caller]
+fn must_exit(run: &Run, code: i32, part: &str) {
+    assert_eq!(run.code, Some(code), "{}{}", run.stdout, run.stderr);
+    assert!(run.stdout.contains(part) || run.stderr.contains(part), "{}{}", run.stdout, run.stderr);
+}
+
+#[test]
+fn no_search_heals_a_cut() {
+    let session = &mut Session::new("show_cuts");
+    let calm = format!("{ISOLATE_N1}calm\n");
+    for (lines, options, code) in
+        [(ISOLATE_N1, "--time-limit 1s", 2), (ISOLATE_N1, ONE_COMMAND, 1), (&calm, "", 1)]
+    {
+        must_exit(&ask(session, lines, options, COMMITS), code, "n1 stays cut off");
+    }
+
+    for (last, options) in [("", ""), ("", ONE_COMMAND), ("calm\n", "")] {
+        let healed = format!("{ISOLATE_N1}heal\n{last}");
+        must_exit(&ask(session, &healed, options, COMMITS), 0, "REACHED");
+        must_end_with(&session.read("until.txt"), COMMITS);
+    }
+}
+
+#[test]
+fn a_server_that_is_down_takes_no_step() {
+    let session = &mut Session::new("show_down");
+    let all_advance = r"\A i \in Server : currentTerm[i] = 2";
+    let one_lags = r"\E i, j \in Server : state[i] = Leader /\ currentTerm[j] < currentTerm[i]";
+    let three_ask = r"\A i \in Server : leader[i] = Nil /\ currentTerm[i] = 2";
+
+    for options in ["", "--crashes 0 --commands 0 --sync at-once"] {
+        must_exit(&ask(session, "calm\n", options, all_advance), 0, "REACHED");
+        for expression in [all_advance, three_ask] {
+            must_exit(&ask(session, "calm down={n1}\n", options, expression), 1, "n1 stays down");
+        }
+        must_exit(&ask(session, "calm down={n1}\n", options, one_lags), 0, "n1 stays down");
+        must_end_with(&session.read("until.txt"), one_lags);
+    }
+}
+
+#[test]
+fn bounds_count_from_the_end_of_the_scenario() {
+    let session = &mut Session::new("show_counts");
+    let lines = "propose n1 r1\nsettle\nelect n2 {n3}\nsettle\ncut n3>n1\ncut n3>n2\n";
+    let terms = "--max-term 1 --elections 2 --crashes 0 --commands 0 --sync at-once";
+    let logs = "--max-log 1 --elections 0 --crashes 0 --commands 2";
+
+    for (options, measure, greatest) in [(terms, "currentTerm[i]", 3), (logs, "Len(log[i])", 4)] {
+        let reaches = |value| format!(r"\E i \in Server : {measure} = {value}");
+        must_exit(&ask(session, lines, options, &reaches(greatest)), 0, "REACHED");
+        must_end_with(&session.read("until.txt"), &reaches(greatest));
+        must_exit(&ask(session, lines, options, &reaches(greatest + 1)), 1, "count from there");
+    }
+}
+
+#[test]
+fn the_steps_before_a_search_can_answer_the_question() {
+    let session = &mut Session::new("show_opening");
+    let run = ask(session, "calm down={n1}\n", ONE_COMMAND, "restarted");
+    must_exit(&run, 0, "1 step after start.txt");
+}
+
+#[test]
+fn a_scenario_with_many_pending_writes_is_searched() {
+    let session = &mut Session::new("show_pending");
+    let writes: String = (1..=20).map(|request| format!("propose n1 r{request}\n")).collect();
+    let options = "--elections 0 --crashes 1 --commands 0";
+    let lost_some = r"\E i \in Server : Len(log[i]) = 18";
+    must_exit(&ask(session, &format!("{ISOLATE_N1}{writes}"), options, lost_some), 0, "REACHED");
+}
+
+#[test]
+fn reports_say_where_the_search_began_and_what_it_left_out() {
+    let mut session = Session::new("show_faults");
+    ask(&mut session, &format!("{ISOLATE_N1}cut n2>n3\n"), ONE_COMMAND, COMMITS);
+    ask(&mut session, "calm down={n1}\n", "", COMMITS);
+    // A calm schedule has no history.
+    ask(&mut session, "calm down={n3}\n", "", "Len(committed) = 2");
+
+    for options in ["--servers 5", "--voters 2", "--batch 2", "--pre-vote yes"] {
+        ask(&mut session, "", options, COMMITS).must_fail(64);
+    }
+    ask(&mut session, "calm hung={n3}\n", ONE_COMMAND, COMMITS).must_fail(65);
+    session.end();
+}
+
+#[test]
+fn options_that_agree_with_the_scenario_are_accepted() {
+    let session = &mut Session::new("show_agreeing");
+    for options in ["--servers 3 --voters 3 --pre-vote no", "--voters 0", "--network in-flight"] {
+        must_exit(&ask(session, "", &format!("{ONE_COMMAND} {options}"), COMMITS), 0, "REACHED");
+        must_end_with(&session.read("until.txt"), COMMITS);
+    }
+}
