@@ -2,6 +2,7 @@
 
 use crate::datum::Datum;
 use crate::limits::{MAX_OPERATIONS, MAX_VALUE_SIZE};
+use crate::prefixes::{CommonPrefixes, Prefix};
 use crate::types::Type;
 use quorate_core::{Configuration, ServerSet};
 
@@ -127,9 +128,17 @@ pub(crate) const OPERATORS: &[Operator] = &[
 #[derive(Default)]
 pub(crate) struct Meter {
     operations: usize,
+    /// Its work is not counted, because the order of the servers decides which of two equal logs a
+    /// set keeps. The size of the state bounds that work: one pass for each pair of logs.
+    prefixes: CommonPrefixes,
 }
 
 impl Meter {
+    /// Counts from zero again.
+    pub(crate) const fn reset(&mut self) {
+        self.operations = 0;
+    }
+
     #[inline]
     pub(crate) fn spend(&mut self, operations: usize) -> Result<(), String> {
         self.operations = self.operations.saturating_add(operations);
@@ -163,6 +172,10 @@ fn negated(truth: Datum<'_>) -> Datum<'_> {
 }
 
 pub(crate) fn equal<'a>(x: &[Datum<'a>], meter: &mut Meter) -> Outcome<'a> {
+    if let (Some(left), Some(right)) = (Prefix::of(&x[0]), Prefix::of(&x[1])) {
+        let is_equal = x[0].len() == x[1].len() && meter.prefixes.is_prefix(&left, &right);
+        return Ok(Datum::truth(is_equal));
+    }
     meter.spend(x[0].size().min(x[1].size())).map(|()| Datum::truth(x[0] == x[1]))
 }
 
@@ -269,6 +282,9 @@ fn subsequence<'a>(x: &[Datum<'a>], meter: &mut Meter) -> Outcome<'a> {
 }
 
 fn is_prefix<'a>(x: &[Datum<'a>], meter: &mut Meter) -> Outcome<'a> {
+    if let (Some(start), Some(whole)) = (Prefix::of(&x[0]), Prefix::of(&x[1])) {
+        return Ok(Datum::truth(meter.prefixes.is_prefix(&start, &whole)));
+    }
     meter.spend(x[0].size().min(x[1].size()))?;
     let length = x[0].len();
     Ok(Datum::truth(length <= x[1].len() && x[0].parts().eq(x[1].parts().take(length))))

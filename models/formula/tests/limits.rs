@@ -72,3 +72,22 @@ fn long_logs_are_not_copied() {
     let module = Module::parse(text).expect("valid");
     assert!(module.properties()[0].check_state(&View::of(&cluster)).expect("a value").holds);
 }
+
+#[test]
+fn log_matching_on_long_logs_is_within_the_limit() {
+    let mut cluster = cluster();
+    for server in &mut cluster.servers {
+        let entry = Entry { term: Term(1), payload: Payload::NoOp };
+        server.state.log = std::iter::repeat_n(entry, 10_000).collect();
+    }
+    for agreement in
+        ["SubSeq(log[i], 1, n) = SubSeq(log[j], 1, n)", "IsPrefix(SubSeq(log[i], 1, n), log[j])"]
+    {
+        let text = format!(
+            r"P == \A i, j \in Server : \A n \in DOMAIN log[i] \cap DOMAIN log[j] :
+                  log[i][n].term = log[j][n].term => {agreement}"
+        );
+        let module = Module::parse(&text).expect("valid");
+        assert!(module.properties()[0].check_state(&View::of(&cluster)).expect("a value").holds);
+    }
+}

@@ -2,6 +2,7 @@
 
 mod generator;
 mod limits;
+mod long_logs;
 mod meaning;
 mod naive;
 mod random;
