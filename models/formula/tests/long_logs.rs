@@ -97,7 +97,12 @@ impl Comparison {
             "IsPrefix" => format!("IsPrefix({left}, {right})"),
             _ => format!("{left} {operator} {right}"),
         };
-        format!(r"n <= Len({a}) /\ n + ({extra}) <= Len({b}) /\ {compared}")
+        let guarded = format!(r"n <= Len({a}) /\ n + ({extra}) <= Len({b}) /\ {compared}");
+        if first == 1 {
+            return guarded;
+        }
+        // The common prefix is known first, and must not decide about a later part of the logs.
+        format!(r"(IsPrefix({a}, {b}) \/ IsPrefix({b}, {a}) \/ TRUE) /\ {guarded}")
     }
 
     fn is_true(self, variables: &Variables, Point { servers, n }: Point) -> bool {
