@@ -263,6 +263,8 @@ struct Recorder {
     checks: RunChecks,
     /// The properties besides the built-in ones.
     custom: Properties,
+    /// Whether the last action and the state after it have passed those properties.
+    has_passed_custom: bool,
     /// The number of entries that frames have of a log, if they are abridged.
     kept: Option<u64>,
     /// The servers of the last frame.
@@ -279,7 +281,16 @@ impl Recorder {
         let checks = RunChecks::new(scenario.setup, Refinement::new(&cluster));
         let stepper = Stepper::new(scenario.setup.parameters, cluster);
         let custom = scenario.properties.clone();
-        Recorder { stepper, checks, custom, kept, servers: Vec::new(), goals: 0, has_failed: false }
+        Recorder {
+            stepper,
+            checks,
+            custom,
+            has_passed_custom: false,
+            kept,
+            servers: Vec::new(),
+            goals: 0,
+            has_failed: false,
+        }
     }
 
     /// Passes the frames of a scenario to `visit`.
@@ -335,13 +346,17 @@ impl Recorder {
             let failed = self.checks.check(transition).err();
             let mut violated =
                 failed.map(|failed| violations(transition, failed)).unwrap_or_default();
-            violated.extend(self.custom.violations(transition).map(pair));
+            let custom: Vec<_> =
+                self.custom.next_violations(transition, self.has_passed_custom).collect();
+            self.has_passed_custom = custom.is_empty();
+            violated.extend(custom.into_iter().map(pair));
             let new = reachability::newly_seen(transition, self.goals);
             (transition.acting(), describe_effects(transition), violated, new)
         });
         let performed = performed.expect("the replay has performed this action");
         let (acting, did, violated, new) = performed.unwrap_or_else(|why| {
             self.has_failed = true;
+            self.has_passed_custom = false;
             (None, Vec::new(), vec![(ASSERTIONS, why)], 0)
         });
         self.goals |= new;

@@ -21,6 +21,8 @@ pub struct CheckedCluster {
     checks: RunChecks,
     /// The properties besides the built-in ones. They always read whole logs.
     custom: Properties,
+    /// Whether the last action and the state after it have passed those properties.
+    has_passed_custom: bool,
     /// The answers to clients.
     pub(super) answers: BTreeMap<RequestId, Outcome>,
     /// The property that the scenario expects to be violated.
@@ -55,7 +57,15 @@ impl CheckedCluster {
         let stepper = Stepper::new(setup.parameters, cluster);
         let checks = RunChecks::new(setup, refinement);
         let custom = scenario.properties.clone();
-        CheckedCluster { setup, stepper, checks, custom, answers: BTreeMap::new(), expected }
+        CheckedCluster {
+            setup,
+            stepper,
+            checks,
+            custom,
+            has_passed_custom: false,
+            answers: BTreeMap::new(),
+            expected,
+        }
     }
 
     /// Returns the current state of the cluster.
@@ -85,7 +95,10 @@ impl CheckedCluster {
                 (self.checks.check(transition).err(), self.expected.as_deref());
             let built_in =
                 failed.and_then(|failed| violation_in(transition, failed.diverged, expected));
-            let violations = built_in.into_iter().chain(self.custom.violations(transition));
+            let custom: Vec<_> =
+                self.custom.next_violations(transition, self.has_passed_custom).collect();
+            self.has_passed_custom = custom.is_empty();
+            let violations = built_in.into_iter().chain(custom);
             Observed {
                 effects: describe_effects(transition),
                 outcomes: describe_outcomes(transition),
@@ -93,6 +106,8 @@ impl CheckedCluster {
                 violation: expected_or_first(violations, expected),
             }
         })?;
+        // A failed assertion leaves a state that nothing has checked.
+        self.has_passed_custom &= observed.is_ok();
         Ok(observed.unwrap_or_else(|why| Observed {
             violation: Some(Violation { property: ASSERTIONS, why }),
             ..Observed::default()

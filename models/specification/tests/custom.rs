@@ -1,7 +1,7 @@
 //! Scenarios that carry properties.
 
 use quorate_specification::custom::Properties;
-use quorate_specification::{Scenario, carrying, frames, replay};
+use quorate_specification::{CheckedCluster, Scenario, carrying, frames, replay};
 
 const NO_LEADER: &str = "\\* No election ends.\n\nP == \\A i \\in Server :\n  state[i] # Leader";
 
@@ -65,4 +65,33 @@ fn formula_sees_the_true_indices_of_a_long_run() {
     let long = PLAIN.replace("end\n", &format!("settle\n{writes}end\n"));
     let text = carrying(&long, &parse(r"P == \A i \in Server : commitIndex[i] < 150"));
     assert_eq!(violated(&text).expect("a violation").1, "the formula is false for i = n2");
+}
+
+#[test]
+fn skipped_evaluations_hide_no_violation() {
+    let actions = "settle\npropose n2 r1\nsettle\ncrash n3 keep=0\npropose n2 r2\nsettle\nend\n";
+    let script = PLAIN.replace("end\n", actions);
+    // Each formula fails for several actions in a row, and holds before and after them.
+    for formula in [
+        r"P == \A i, j \in Server : log[i] = log[j]",
+        r"P == \A i \in Server : IsPrefix(committed, durableLog[i]) /\ log[i] = durableLog[i]",
+        r"P == \A i \in Server : commitIndex[i] = Len(committed)",
+    ] {
+        let properties = parse(formula);
+        let scenario = Scenario::parse(&carrying(&script, &properties)).expect("a scenario");
+        let plain = replay(&Scenario::parse(&script).expect("a scenario")).expect("a run");
+
+        let mut cluster = CheckedCluster::begin(&scenario).cluster().clone();
+        let mut expected = vec![false];
+        for performed in &plain.performed {
+            cluster.perform(&performed.parameters, &performed.action).expect("possible");
+            expected.push(properties.check_state(&cluster).is_err());
+        }
+        assert!(expected.windows(2).any(|pair| pair == [true, true]), "{formula}");
+        assert!(expected.windows(2).any(|pair| pair == [true, false]), "{formula}");
+
+        let frames = frames(&scenario).expect("a run");
+        let found: Vec<bool> = frames.iter().map(|frame| !frame.violated.is_empty()).collect();
+        assert_eq!(found, expected, "{formula}");
+    }
 }
