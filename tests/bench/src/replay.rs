@@ -1,4 +1,8 @@
 //! The cost of a long scenario, and how it grows with ten times the writes.
+//!
+//! Three servers commit one write after another. `replay` runs once to make the page, and once with
+//! Log Matching as a formula. Each write evaluates that formula on the whole logs, so its time is
+//! quadratic.
 
 use crate::checker::build_command;
 use crate::figure::{Figure, Goal};
@@ -16,16 +20,47 @@ const GROWTH: f64 = 15.0;
 /// The name, the unit and the target of each cost of the shorter scenario.
 const COSTS: [(&str, &str, Option<f64>); 3] =
     [("CPU time", "s", None), ("memory", "MiB", Some(256.0)), ("page", "MB", Some(5.0))];
+/// Log Matching, as specifications of Raft state it.
+const LOG_MATCHING: &str = r"
+SameTermSamePrefix == \A i, j \in Server : \A n \in DOMAIN log[i] \cap DOMAIN log[j] :
+    log[i][n].term = log[j][n].term => SubSeq(log[i], 1, n) = SubSeq(log[j], 1, n)
+";
+/// The maximum CPU seconds of the shorter scenario with that formula.
+const FORMULA_SECONDS: f64 = 60.0;
+/// The maximum factor by which that time grows with twice the writes. It is 4 for quadratic growth,
+/// and 8 for cubic growth.
+const FORMULA_GROWTH: f64 = 6.0;
 /// The interval at which the memory is sampled.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// Measures `quorate replay --html`.
+/// Measures `quorate replay --html` and `quorate replay --invariant`.
 pub(crate) fn measure() -> Result<Vec<Figure>, String> {
     let (program, directory) = (build_command()?, ScratchDirectory::new("bench-replay")?);
     let [short, long] = [WRITES, 10 * WRITES].map(|writes| {
         costs(&program, directory.path(), writes).map_err(|why| format!("{writes} writes: {why}"))
     });
-    Ok(figures(short?, long?))
+    let mut figures = figures(short?, long?);
+
+    let [half, whole] = [WRITES / 2, WRITES].map(|writes| {
+        seconds_with_formula(&program, directory.path(), writes)
+            .map_err(|why| format!("{writes} writes with a formula: {why}"))
+    });
+    figures.extend(formula_figures(half?, whole?));
+    Ok(figures)
+}
+
+/// Returns the figures for the CPU seconds of half of the shorter scenario, and of all of it.
+fn formula_figures(half: f64, whole: f64) -> [Figure; 2] {
+    let figure = |what: &str, value, unit, target| Figure {
+        name: format!("replay, Log Matching: {what}"),
+        rounds: vec![value],
+        unit,
+        goal: Some(Goal::at_most(target)),
+    };
+    [
+        figure("CPU time of 1,000 writes", whole, "s", FORMULA_SECONDS),
+        figure("time relative to 500 writes", whole / half, "x", FORMULA_GROWTH),
+    ]
 }
 
 fn figures(short: [f64; 3], long: [f64; 3]) -> Vec<Figure> {
@@ -61,6 +96,18 @@ fn costs(program: &Path, directory: &Path, writes: usize) -> io::Result<[f64; 3]
     let mut command = Command::new(program);
     let [cpu, memory] = cpu_and_memory(command.arg("replay").arg(&file).arg("--html").arg(&page))?;
     Ok([cpu, memory, fs::metadata(page)?.len() as f64 / 1e6])
+}
+
+/// Returns the CPU seconds of a scenario with [`LOG_MATCHING`].
+fn seconds_with_formula(program: &Path, directory: &Path, writes: usize) -> io::Result<f64> {
+    let file = directory.join("run.txt");
+    fs::write(&file, scenario(writes))?;
+    let formula = directory.join("logs.tla");
+    fs::write(&formula, LOG_MATCHING)?;
+
+    let mut command = Command::new(program);
+    let [cpu, _] = cpu_and_memory(command.arg("replay").arg(file).arg("--invariant").arg(formula))?;
+    Ok(cpu)
 }
 
 /// Runs a command that must succeed. Returns its CPU seconds, and its peak memory in MiB.
