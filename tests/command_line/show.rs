@@ -183,11 +183,10 @@ fn a_search_from_a_scenario_stops_before_the_limit_of_the_process() {
 fn a_scenario_that_cannot_be_continued_is_refused() {
     let mut session = Session::new("show_from_refused");
     let ending = |line: &str| ELECTED.replace("end", &format!("{line}\nend"));
-    session.write("calm.txt", ending("calm\nsettle").replace("version=1", "version=3"));
     session.write("expects.txt", ending("expect violated ElectionSafety"));
     session.write("impossible.txt", ending("sync n1 1"));
     session.write("own.txt", ending("> Nobody == leaders = {}").replace("version=1", "version=2"));
-    for start in ["own.txt", "calm.txt", "expects.txt", "impossible.txt", "wiped_disk"] {
+    for start in ["own.txt", "expects.txt", "impossible.txt", "wiped_disk"] {
         session.run(&format!("show leader_elected --from {start}")).must_fail(65);
     }
     session.run("show leader_elected --from figure_77").must_fail(66);

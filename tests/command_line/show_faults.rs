@@ -79,9 +79,45 @@ fn bounds_count_from_the_end_of_the_scenario() {
 }
 
 #[test]
-fn the_steps_before_a_search_can_answer_the_question() {
+fn a_server_that_is_down_has_lost_its_memory() {
+    let session = &mut Session::new("show_crashed");
+    let lines = "propose n1 r1\ncalm down={n1}\n";
+    let leads = r"\E i \in Server : state[i] = Leader /\ currentTerm[i] = 1";
+    for (options, expression) in [("", leads), (ONE_COMMAND, leads), (ONE_COMMAND, "restarted")] {
+        must_exit(&ask(session, lines, options, expression), 1, "UNREACHABLE");
+    }
+}
+
+#[test]
+fn a_saved_run_is_continued_with_its_faults() {
+    let session = &mut Session::new("show_twice");
+    let second = r"\E i \in Server : state[i] = Leader /\ currentTerm[i] = 2";
+    must_exit(&ask(session, "calm down={n1}\n", "--save first.txt", second), 0, "REACHED");
+
+    let committed = r"Cardinality({i \in Server : commitIndex[i] = 2})";
+    for (count, code) in [(2, 0), (3, 1)] {
+        let expression = format!("{committed} = {count}");
+        let words = ["show", "--from", "first.txt", "--elections", "0", "--commands", "0"];
+        let run = session.run_with(&[&words[..], &["--until", &expression]].concat());
+        must_exit(&run, code, "n1 stays down");
+    }
+    assert_eq!(session.read("until.txt").matches("crash n1").count(), 1);
+}
+
+#[test]
+fn only_the_user_can_force_a_snapshot_at_the_start() {
     let session = &mut Session::new("show_opening");
-    let run = ask(session, "calm down={n1}\n", ONE_COMMAND, "restarted");
+    let lagging = "propose n1 r1\npropose n1 r2\nsettle {n1,n2}\ndrop all n1>n3\n";
+    let options = "--elections 0 --crashes 0 --commands 0 --heartbeats 1";
+    let appends = r"\E m \in received : /\ m.mtype = AppendEntriesRequest
+                                       /\ Len(log'[actor]) > Len(log[actor])";
+    must_exit(&ask(session, lagging, options, appends), 0, "REACHED");
+    let forced = format!("{options} --snapshots at-once");
+    must_exit(&ask(session, lagging, &forced, appends), 1, "UNREACHABLE");
+
+    // The steps that the bounds demand can answer a question themselves.
+    let syncs = "Len(durableLog'[actor]) = 2";
+    let run = ask(session, "propose n1 r1\n", &format!("{options} --sync at-once"), syncs);
     must_exit(&run, 0, "1 step after start.txt");
 }
 

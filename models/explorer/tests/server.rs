@@ -76,8 +76,8 @@ fn continued(scenario: &str, state: &str) -> String {
 fn a_search_finds_near_goals_from_the_start_and_from_later_steps() {
     let address = start();
     let own = format!("Host: {address}\r\n");
-    // No server can win before the cut ends.
-    let cut = "scenario version=1\nsetting servers=2 network=faulty\ncut n1>n2\nend\n";
+    // The winner needs the vote of n3, or is n3.
+    let cut = "scenario version=1\nsetting servers=3 network=faulty\ncut n1>n2\nend\n";
     let searches =
         [(SCENARIO, "leader_elected"), (ELECTED, "noop_committed"), (cut, "leader_elected")];
     for (scenario, goal) in searches {

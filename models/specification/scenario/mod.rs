@@ -163,14 +163,13 @@ impl Scenario {
         !self.marks.is_empty()
     }
 
-    /// Returns the line `calm`, if only expectations follow it.
+    /// Returns the line `calm`, if the script has one.
     #[doc(hidden)]
-    pub fn final_calm(&self) -> Option<&CalmLine> {
-        let mut commands = self.instructions.iter().map(|instruction| &instruction.command);
-        match commands.rfind(|command| !matches!(command, Command::Expect(_)))? {
+    pub fn calm(&self) -> Option<&CalmLine> {
+        self.instructions.iter().find_map(|instruction| match &instruction.command {
             Command::Mark(Mark::Calm(line), _) => Some(line),
             _ => None,
-        }
+        })
     }
 
     /// Returns the lines before the first instruction.

@@ -5,7 +5,6 @@ use super::question::{Answer, Continuation, Origin, Question};
 use super::space::Space;
 use super::start::Start;
 use crate::cli::shell::exit::{Exit, Failure};
-use quorate_cluster::Action;
 use quorate_models::{Counterexample, InitialState};
 use quorate_specification::{Violation, continued};
 
@@ -24,14 +23,13 @@ pub(super) fn search(question: &Question<'_>, start: &Start) -> Result<Answer, F
     let mut space = Space::asked(question.arguments, Some(start));
     let within = |space, is_shortest| Continuation::Within { space: Box::new(space), is_shortest };
 
-    // The servers go down first. Then follow the syncs and snapshots that happen at once.
+    // The bounds may demand that writes finish, or that snapshots are taken, at once.
     let mut cluster = start.cluster.clone();
-    let mut crashes = calm.down.iter().map(|server| Action::Crash { server, keep: 0 });
     let mut opening = Vec::new();
     let mut ending = question.formulas().check_state(&cluster).err();
-    while ending.is_none() {
-        let due = || cluster.due_action(space.bounds.sync, space.bounds.snapshots);
-        let Some(action) = crashes.next().or_else(due) else { break };
+    while ending.is_none()
+        && let Some(action) = cluster.due_action(space.bounds.sync, space.bounds.snapshots)
+    {
         ending = question.perform(&start.setup, &mut cluster, &action);
         opening.push(action);
     }
@@ -63,10 +61,11 @@ fn must_agree_with_setting(question: &Question<'_>, start: &Start) -> Result<(),
         let flag = format!("--{}", bound.flag);
         let value = bound.show(&kept);
         if value != bound.show(&asked) {
+            let is_of_calm = bound.flag == "pre-vote" && start.calm.is_some();
+            let source = if is_of_calm { "the line `calm`" } else { &start.name };
             return Err(Failure::usage(format_args!(
-                "{flag}: {}; expected {value}, which {} sets; try {}",
+                "{flag}: {}; expected {value}, which {source} sets; try {}",
                 bound.show(&asked),
-                start.name,
                 line.with(&flag, &value)
             )));
         }

@@ -1,4 +1,4 @@
-//! Searches all calm schedules from the line `calm` at the end of a scenario.
+//! Searches all calm schedules from the end of a scenario that has a line `calm`.
 
 use super::question::{Answer, Continuation, Question};
 use super::start::Start;
@@ -6,30 +6,12 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::verify::memory;
-use quorate_cluster::{Cluster, Server};
-use quorate_core::Index;
-use quorate_explorer::Target;
+use quorate_cluster::ActionKind;
 use quorate_models::StopReason;
 use quorate_specification::convergence::{CalmLine, Claim, Failure as CalmFailure};
 use quorate_specification::custom::Defined;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
-
-/// Returns the negated expression of a question, if the states of a calm search can answer it. They
-/// have the servers, but no history, and so lack the entries of snapshots.
-pub(super) fn invariant_of<'a>(target: &'a Target, start: &Cluster) -> Option<&'a Defined> {
-    let Target::Situation(negated) = target else { return None };
-    let invariant = negated.formulas().next()?;
-
-    let has_snapshot = |server: &Server| {
-        [&server.state.log, &server.disk.log]
-            .iter()
-            .any(|log| log.snapshot().last.index > Index::ZERO)
-    };
-    let reads = invariant.formula().reads();
-    let needs_history = reads.history() || (reads.logs() && start.servers.iter().any(has_snapshot));
-    (!needs_history && !invariant.formula().is_step()).then_some(invariant)
-}
 
 pub(super) fn search(
     question: &Question<'_>,
@@ -57,11 +39,13 @@ pub(super) fn search(
     progress_line.into_inner().unwrap_or_else(PoisonError::into_inner).end();
 
     match (result, question.stopper.reason()) {
-        // The replay of the scenario has shown that a quorum is connected, so there was a search.
-        (Ok(totals), _) => Ok(Answer::NotInCalm { states: totals.states }),
+        (Ok(totals), _) if totals.networks > 0 => Ok(Answer::NotInCalm { states: totals.states }),
         (Err(CalmFailure::Violated(schedule)), _) => {
+            // The scenario has already crashed the servers that are down.
+            let mut actions = schedule.continuation(&start.setup, &start.cluster);
+            actions.retain(|action| action.kind() != ActionKind::Crash);
+
             // Whole clusters give the reason, because they have the commands of the saved run.
-            let actions = schedule.continuation(&start.setup, &start.cluster);
             let ending = question.follow(&start.setup, start.cluster.clone(), &actions);
             let ending = ending.unwrap_or(schedule.violation);
             Ok(Answer::after(start, &actions, ending, Continuation::Calm))
@@ -70,9 +54,9 @@ pub(super) fn search(
             let effort = format!("{} calm states", grouped(searched.into_inner()));
             Ok(Answer::Incomplete { reason, effort })
         }
-        (Err(_), None) => {
+        _ => {
             let bounded = question.line.with("--model", question.arguments.model().name);
-            let why = "INCOMPLETE: the calm schedules cannot all be searched";
+            let why = "INCOMPLETE: the calm schedules never end, are too many, or have no connected quorum";
             Err(Failure::new(Exit::Incomplete, format!("{why}; try {bounded}")))
         }
     }

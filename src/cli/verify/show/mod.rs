@@ -23,7 +23,7 @@ use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::{note, print};
 use crate::cli::verify::{explore, invariants};
 use arguments::ShowArguments;
-use question::{Answer, Question};
+use question::{Answer, Question, calm_invariant};
 use space::Space;
 use start::Start;
 use std::time::Instant;
@@ -98,7 +98,7 @@ fn search_after(question: &Question<'_>, start: &Start) -> Result<Answer, Failur
     }
     let Some(calm) = &start.calm else { return Ok(from_state::after_scenario(question, start)) };
 
-    if let Some(invariant) = in_calm::invariant_of(&question.target, &start.cluster) {
+    if let Some(invariant) = calm_invariant(&question.target, &start.cluster) {
         return in_calm::search(question, start, calm, invariant);
     }
     note(

@@ -5,10 +5,11 @@ use super::space::Space;
 use super::start::Start;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::terminal::note;
-use quorate_cluster::{Action, Cluster, Setup};
+use quorate_cluster::{Action, Cluster, Server, Setup};
+use quorate_core::Index;
 use quorate_explorer::Target;
 use quorate_models::{ADDED_BY_SEARCH, CheckOutcome, Counterexample, Step, StopReason, Stopper};
-use quorate_specification::custom::Properties;
+use quorate_specification::custom::{Defined, Properties};
 use quorate_specification::{ASSERTIONS, Transition, Violation, continued, guarded, steps_of};
 use std::time::Instant;
 
@@ -95,6 +96,14 @@ impl Question<'_> {
         }
     }
 
+    /// Returns whether the search has bounds, although the user may have named none.
+    pub(super) fn is_bounded(&self) -> bool {
+        let needs_bounds = |start: &Start| {
+            start.calm.is_some() && calm_invariant(&self.target, &start.cluster).is_none()
+        };
+        self.arguments.has_bounds() || self.start.as_ref().is_some_and(needs_bounds)
+    }
+
     /// Performs a possible action. Returns the target or the failure with which it ends a search.
     pub(super) fn perform(
         &self,
@@ -125,6 +134,22 @@ impl Question<'_> {
     ) -> Option<Violation> {
         actions.iter().find_map(|action| self.perform(setup, &mut cluster, action))
     }
+}
+
+/// Returns the negated expression of a question, if the states of a calm search can answer it. They
+/// have the servers, but no history, and so lack the entries of snapshots.
+pub(super) fn calm_invariant<'a>(target: &'a Target, start: &Cluster) -> Option<&'a Defined> {
+    let Target::Situation(negated) = target else { return None };
+    let invariant = negated.formulas().next()?;
+
+    let has_snapshot = |server: &Server| {
+        [&server.state.log, &server.disk.log]
+            .iter()
+            .any(|log| log.snapshot().last.index > Index::ZERO)
+    };
+    let reads = invariant.formula().reads();
+    let needs_history = reads.history() || (reads.logs() && start.servers.iter().any(has_snapshot));
+    (!needs_history && !invariant.formula().is_step()).then_some(invariant)
 }
 
 impl Answer {

@@ -3,7 +3,7 @@
 use super::arguments::ShowArguments;
 use super::start::Start;
 use crate::cli::verify::check::render::subject;
-use quorate_cluster::SyncGranularity;
+use quorate_cluster::{Snapshots, SyncGranularity};
 use quorate_models::{Bounds, InitialState, Named};
 
 /// A named model, with the options that override its bounds.
@@ -24,6 +24,15 @@ impl Space {
         let mut bounds = arguments.bounds();
         if let Some(start) = start {
             bounds = bounds.with_setting(&start.setup).after(&start.cluster);
+
+            // Immediate snapshots would remove entries that the scenario has kept, and so hide the
+            // runs in which a follower gets them. Snapshots at any time include both.
+            let mut servers = start.cluster.servers.iter();
+            let has_kept_entries = servers.any(|server| server.next_snapshot().is_some());
+            let is_default = !arguments.changes.has("snapshots");
+            if has_kept_entries && is_default && bounds.snapshots == Snapshots::Immediate {
+                bounds.snapshots = Snapshots::AnyTime;
+            }
         }
         Space {
             model: arguments.model(),

@@ -5,12 +5,12 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::shell_word;
 use crate::cli::verify::stories;
-use quorate_cluster::{Cluster, Setup};
+use quorate_cluster::{Action, Cluster, Setup};
 use quorate_core::{Index, ServerId};
 use quorate_specification::convergence::CalmLine;
 use quorate_specification::custom::Properties;
 use quorate_specification::rules::{configuration_at, has_majority};
-use quorate_specification::{CheckedCluster, Scenario, replay};
+use quorate_specification::{CheckedCluster, Scenario, continued, replay};
 use std::path::Path;
 
 /// The end of a scenario.
@@ -21,7 +21,7 @@ pub(super) struct Start {
     /// The setup of the actions that follow.
     pub(super) setup: Setup,
     pub(super) cluster: Cluster,
-    /// The line `calm`, if the scenario ends with one.
+    /// The line `calm`, if the scenario has one.
     pub(super) calm: Option<CalmLine>,
 }
 
@@ -41,7 +41,7 @@ impl Start {
         let scenario = Scenario::parse(&text).map_err(|error| refuse(error.to_string()))?;
         let cluster = end_of(&scenario, &name).map_err(refuse)?;
         let setup = scenario.setup_at(usize::MAX);
-        let calm = scenario.final_calm().cloned();
+        let calm = scenario.calm().cloned();
 
         if let Some((_, why)) = scenario.with_properties(formulas).properties().unchecked().first()
         {
@@ -49,7 +49,24 @@ impl Start {
             let message = format!("INCOMPLETE: --until: {why}; {remedy}");
             return Err(Failure::new(Exit::Incomplete, message));
         }
-        Ok(Start { name, text, setup, cluster, calm })
+        let mut start = Start { name, text, setup, cluster, calm };
+        start.stop_servers_that_are_down();
+        Ok(start)
+    }
+
+    /// Crashes the servers that are down, so that no question sees what they had only in memory.
+    fn stop_servers_that_are_down(&mut self) {
+        let mut crashes = Vec::new();
+        for server in self.calm.iter().flat_map(|calm| calm.down.iter()) {
+            let before = self.cluster.clone();
+            let crash = Action::Crash { server, keep: 0 };
+            self.cluster.perform(&self.setup.parameters, &crash).expect("any server can crash");
+            // A run that an earlier search has saved already has this step.
+            if self.cluster != before {
+                crashes.push(crash);
+            }
+        }
+        self.text = continued(&self.text, "These servers stay down.", &crashes);
     }
 
     /// Describes the faults that every search keeps, if there are any.
@@ -87,11 +104,6 @@ impl Start {
 
 /// Returns the last state of a scenario, or the reason why no action can follow it.
 fn end_of(scenario: &Scenario, name: &str) -> Result<Cluster, String> {
-    if scenario.has_calm() && scenario.final_calm().is_none() {
-        let remedy = "delete the lines between `calm` and `end`";
-        return Err(format!("--from cannot begin in the middle of a calm schedule; {remedy}"));
-    }
-
     let run = replay(scenario).map_err(|error| error.to_string())?;
     if let Some(violation) = &run.violation {
         if scenario.properties().contains(violation.property) {
