@@ -5,7 +5,7 @@ use crate::coverage::{Coverage, Rule};
 use crate::time::{SECOND, Time};
 use crate::violation::{REQUESTS_END, Violation};
 use crate::workload::Workload;
-use crate::workload::client::Client;
+use crate::workload::client::{Client, Connection};
 use crate::world::World;
 
 /// The reasons for which a case is not judged.
@@ -46,7 +46,12 @@ pub(crate) fn check(
 fn deadline(world: &World, client: &Client, sent: Time) -> Time {
     // The server may execute the requests of a client one after the other.
     let disturbed_at = world.disturbances.of(client.home).disturbed_at;
-    let read_at = sent.max(client.replied_at).max(disturbed_at);
+    let mut read_at = sent.max(client.replied_at).max(disturbed_at);
+
+    // No server can answer while a packet of the request or of the reply is lost.
+    if let Connection::Open(stream) = &client.connection {
+        read_at = read_at.max(stream.lost_until());
+    }
     read_at.max(client.end_of_wait(disturbed_at)) + world.plan.request_timeout + REQUEST_DELAY
 }
 

@@ -160,3 +160,12 @@ fn resent_heavy_batches_get_a_reply_in_each_timeout() {
         pass(&mut simulation, MILLISECOND);
     }
 }
+
+/// A request and its reply can both be lost, which together takes longer than a reply may be late.
+#[test]
+fn lost_packets_of_a_client_do_not_count_against_its_server() {
+    let request_timeout = 200 * MILLISECOND;
+    let (mut simulation, _) = started(Plan { servers: 1, request_timeout, ..calm_plan() });
+    simulation.world.plan.loss = 300_000;
+    assert_eq!(simulation.run_for(60 * SECOND), Ok(()));
+}

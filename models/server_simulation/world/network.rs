@@ -94,6 +94,8 @@ struct Pipe {
     is_changed: bool,
     /// The time before which nothing can arrive, because a packet was lost or the link is busy.
     held_until: Time,
+    /// The time at which the last lost packet is sent again.
+    lost_until: Time,
     /// The position up to which a slow link has taken the bytes.
     queued: u64,
 }
@@ -254,6 +256,7 @@ impl Wires {
         let pipe = &mut self.connections[direction.connection].pipes[direction.from];
         if pipe.held_until <= now {
             pipe.held_until = lost_until.max(now);
+            pipe.lost_until = pipe.lost_until.max(lost_until);
         }
         pipe.held_until
     }
@@ -398,6 +401,14 @@ pub(crate) struct SimulatedStream {
     network: Network,
     connection: usize,
     side: usize,
+}
+
+impl SimulatedStream {
+    /// Returns the time at which the last lost packet of either direction is sent again.
+    pub(crate) fn lost_until(&self) -> Time {
+        let [one, other] = &self.network.wires().connections[self.connection].pipes;
+        one.lost_until.max(other.lost_until)
+    }
 }
 
 impl Read for SimulatedStream {
