@@ -8,7 +8,7 @@ use quorate_models::{Bounds, Engine, InitialState, Limits, Mode, ModelCheck, Ver
 use quorate_specification::custom::Properties;
 use quorate_specification::{Check, Property, Scenario, replay, script};
 use std::collections::BTreeSet;
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::Mutex;
 
 /// The most states of a case in the plain model. Some scenarios lead to millions.
@@ -121,8 +121,9 @@ fn random_bounds(random: &mut fastrand::Rng) -> Bounds {
     }
 }
 
-/// The hashes of the states that [`Recorded`] has seen. Only one test uses it.
-static SEEN: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
+/// The states that [`Recorded`] has seen, as hashes of their servers and of the rest. Only one test
+/// uses it.
+static SEEN: Mutex<BTreeSet<(u64, u64)>> = Mutex::new(BTreeSet::new());
 
 /// Holds always, and records each state without its messages.
 struct Recorded;
@@ -132,12 +133,15 @@ impl Property for Recorded {
     const CITATION: &'static str = "";
     const READING: &'static str = "Always true.";
     const CHECKS: &'static [Check] = &[Check::State(|state| {
-        let mut hasher = DefaultHasher::new();
-        state.servers.iter().for_each(|server| without_dead_field(server).hash(&mut hasher));
-        (state.history.committed(), state.clients).hash(&mut hasher);
-        SEEN.lock().expect("no check panics").insert(hasher.finish());
+        let servers = hash(Vec::from_iter(state.servers.iter().map(without_dead_field)));
+        let rest = hash((state.history.committed(), state.clients));
+        SEEN.lock().expect("no check panics").insert((servers, rest));
         Ok(())
     })];
+}
+
+fn hash(value: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(value)
 }
 
 fn without_dead_field(server: &Server) -> Server {
@@ -155,7 +159,14 @@ fn every_search_reaches_the_states_of_the_plain_model() {
         let outcome = check.run(&mut |_| {}).expect("a verdict");
         assert!(matches!(outcome.report.verdict, Verdict::Exhausted));
         assert_eq!(outcome.contradictions, []);
-        std::mem::take(&mut *SEEN.lock().expect("no check panics"))
+        let seen = std::mem::take(&mut *SEEN.lock().expect("no check panics"));
+
+        // The covering search begins breadth first, which alone sees all states of a small case.
+        if let Some(covering) = outcome.covering {
+            let servers = BTreeSet::from_iter(seen.iter().map(|(servers, _)| servers));
+            assert_eq!(covering.server_sets, servers.len() as u64);
+        }
+        seen
     };
 
     let mut total = 0;
