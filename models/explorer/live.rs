@@ -42,6 +42,16 @@ struct Cluster {
 /// The page of a server and the part of it that is known here, or the reason why there is none.
 type Answer = Result<(Value, Status), String>;
 
+/// The result of querying one address.
+struct Report {
+    address: String,
+    /// The server that answers or is expected at the address, if it is known.
+    server: Option<String>,
+    /// Whether the address comes from the cluster, not from the user.
+    is_discovered: bool,
+    answer: Answer,
+}
+
 impl LiveServers {
     pub(crate) fn new(named: Vec<String>) -> LiveServers {
         LiveServers { named, cluster: Mutex::default() }
@@ -52,42 +62,54 @@ impl LiveServers {
     }
 
     /// Queries the states of the named servers, and of the other members of their cluster. A
-    /// discovered member is listed only while it responds, and is marked as `found`.
+    /// discovered member that responds is marked as `found`.
     pub(crate) fn ask_all(&self, fetch: &Fetch) -> Vec<Value> {
-        let answers = self.named.iter().zip(ask(&self.named, fetch));
-        let mut cluster = self.cluster();
-        let mut named: Vec<(&String, Answer)> =
-            answers.map(|(address, answer)| (address, cluster.on_named(address, answer))).collect();
-        let has_answered = |server: &String| {
-            named.iter().any(|(_, answer)| answer.as_ref().is_ok_and(|(_, s)| s.server == *server))
-        };
-        let others = cluster.addresses.iter().filter(|(server, _)| !has_answered(server));
-        let others = others.filter(|(_, address)| !self.named.contains(address)).take(MAX_MEMBERS);
-        let (servers, addresses): (Vec<String>, Vec<String>) =
-            others.map(|(server, address)| (server.clone(), address.clone())).unzip();
-        drop(cluster);
-        let answers = ask(&addresses, fetch);
-        let mut cluster = self.cluster();
-        let mut found = Vec::new();
-        for ((server, address), answer) in servers.iter().zip(&addresses).zip(answers) {
-            let Ok((page, status)) = answer else { continue };
-            if status.server != *server || status.cluster.id != cluster.id {
-                continue;
-            }
-            cluster.learn(address, &status);
-            let has_moved = |(address, answer): &&mut (&String, Answer)| {
-                answer.is_err() && cluster.named.get(*address) == Some(server)
-            };
-            match named.iter_mut().find(has_moved) {
-                Some(place) => *place = (address, Ok((page, status))),
-                None => found.push(json!({ "address": address, "status": page, "found": true })),
+        let mut reports = self.ask_named(fetch);
+        for member in self.ask_other_members(&reports, fetch) {
+            match reports.iter_mut().find(|named| named.server == member.server) {
+                // The server has moved away from the address that the user has named.
+                Some(named) if member.answer.is_ok() => {
+                    *named = Report { is_discovered: false, ..member };
+                }
+                Some(_) => {}
+                None => reports.push(member),
             }
         }
-        let named = named.into_iter().map(|(address, answer)| match answer {
-            Ok((page, _)) => json!({ "address": address, "status": page }),
-            Err(problem) => json!({ "address": address, "problem": problem }),
+        reports.into_iter().map(Report::into_json).collect()
+    }
+
+    /// Queries the addresses that the user has named.
+    fn ask_named(&self, fetch: &Fetch) -> Vec<Report> {
+        let answers = self.named.iter().zip(ask(&self.named, fetch));
+        let mut cluster = self.cluster();
+        // Any answer can name a server that is down, so all of them are read first.
+        let answers: Vec<Answer> =
+            answers.map(|(address, answer)| cluster.on_named(address, answer)).collect();
+        let report = |(address, answer): (&String, Answer)| Report {
+            address: address.clone(),
+            server: cluster.server_at(address).cloned(),
+            is_discovered: false,
+            answer,
+        };
+        self.named.iter().zip(answers).map(report).collect()
+    }
+
+    /// Queries the members that have neither answered nor been asked at their current address.
+    fn ask_other_members(&self, named: &[Report], fetch: &Fetch) -> Vec<Report> {
+        let mut members = self.cluster().addresses.clone();
+        members.retain(|server, address| {
+            let mut reports = named.iter().filter(|report| report.server.as_ref() == Some(server));
+            !reports.any(|report| report.answer.is_ok() || report.address == *address)
         });
-        named.chain(found).collect()
+        let addresses: Vec<String> = members.values().take(MAX_MEMBERS).cloned().collect();
+        let answers = ask(&addresses, fetch);
+
+        let mut cluster = self.cluster();
+        let report = |((server, address), answer): ((String, String), Answer)| {
+            let answer = cluster.on_discovered(&server, &address, answer);
+            Report { address, server: Some(server), is_discovered: true, answer }
+        };
+        members.into_iter().zip(answers).map(report).collect()
     }
 
     /// No code panics while it holds the lock.
@@ -96,21 +118,66 @@ impl LiveServers {
     }
 }
 
+impl Report {
+    fn into_json(self) -> Value {
+        let Report { address, server, is_discovered, answer } = self;
+        match answer {
+            Ok((page, _)) if is_discovered => {
+                json!({ "address": address, "status": page, "found": true })
+            }
+            Ok((page, _)) => json!({ "address": address, "status": page }),
+            Err(problem) => json!({ "address": address, "server": server, "problem": problem }),
+        }
+    }
+}
+
 impl Cluster {
     /// Checks the answer at an address that the user has named, and learns from it.
     fn on_named(&mut self, address: &str, answer: Answer) -> Answer {
         let (page, status) = answer?;
-        let (ours, theirs) = (&self.id, &status.cluster.id);
-        if ours.is_some() && theirs.is_some() && ours != theirs {
-            return Err("a server of another cluster answers there".into());
+        if self.id.is_none() {
+            self.id.clone_from(&status.cluster.id);
         }
-        // A named server is shown even if it does not name its cluster.
-        if theirs.is_some() {
-            self.id.clone_from(theirs);
+        self.must_include(&status)?;
+        // Without an id, the answers of other members could not be checked.
+        if self.id.is_some() {
             self.learn(address, &status);
         }
         self.named.insert(address.to_owned(), status.server.clone());
         Ok((page, status))
+    }
+
+    /// Checks the answer at the address that the cluster lists for `server`, and learns from it.
+    fn on_discovered(&mut self, server: &str, address: &str, answer: Answer) -> Answer {
+        let (page, status) = answer?;
+        self.must_include(&status)?;
+        if status.server != server {
+            return Err(format!("{} answers at its address", status.server));
+        }
+        self.learn(address, &status);
+        Ok((page, status))
+    }
+
+    /// Checks that a status comes from this cluster.
+    fn must_include(&self, status: &Status) -> Result<(), String> {
+        match &status.cluster.id {
+            id if *id == self.id => Ok(()),
+            Some(_) => Err("a server of another cluster answers there".into()),
+            None => Err("the server there has stopped, or has not joined a cluster".into()),
+        }
+    }
+
+    /// Returns the server that has last answered at a named address, or else the only member with
+    /// exactly this address. Host names are not resolved, so `localhost` is not `127.0.0.1`.
+    fn server_at(&self, address: &str) -> Option<&String> {
+        if let Some(server) = self.named.get(address) {
+            return Some(server);
+        }
+        let mut members = self.addresses.iter().filter(|(_, listed)| *listed == address);
+        match (members.next(), members.next()) {
+            (Some((server, _)), None) => Some(server),
+            _ => None,
+        }
     }
 
     /// Remembers the members that the server at `address` knows, unless newer ones are known.

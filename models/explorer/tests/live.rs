@@ -87,20 +87,22 @@ fn servers_answer_or_have_a_problem() {
 #[test]
 fn members_of_the_cluster_are_found() {
     let joined = serve(response("200 OK", &page_of("n2", Some("x"), 0, [""; 3]).to_string()));
+    let stopped = serve(response("503 Service Unavailable", "it has stopped\n"));
     let mut first = state("n1", "leader", &[(1, 1)], 1, 0)["status"].take();
     first["cluster"]["id"] = json!("x");
     first["cluster"]["servers"] = json!([
         { "server": "n1", "http": "127.0.0.1:1" },
         { "server": "n2", "http": joined },
-        { "server": "n3", "http": "127.0.0.1:1" },
+        { "server": "n3", "http": stopped },
         { "server": "n4", "http": null },
     ]);
     let (page, addresses) = show(vec![response("200 OK", &first.to_string())]);
     let (_, text) = ask(page, "GET /servers", "");
     let servers: Vec<Value> = serde_json::from_str(&text).expect("JSON");
     let of = |name: &str| servers.iter().map(|server| server[name].clone()).collect::<Vec<Value>>();
-    assert_eq!(json!(of("address")), json!([addresses[0], addresses[1], joined]));
-    assert_eq!(of("found"), [Value::Null, Value::Null, json!(true)]);
+    assert_eq!(json!(of("address")), json!([addresses[0], addresses[1], joined, stopped]));
+    assert_eq!(json!(of("found")), json!([null, null, true, null]));
+    assert_eq!(json!(of("server")), json!([null, null, null, "n3"]));
 }
 
 /// The pages of servers by their addresses, which a test changes.
@@ -116,15 +118,16 @@ fn page_of(server: &str, cluster: Option<&str>, index: u64, http: [&str; 3]) -> 
     page
 }
 
-/// Opens the page with the address `a:1`. Returns a function that describes its servers.
-fn watch(pages: &Pages) -> impl Fn() -> Vec<String> + use<> {
+/// Opens the page with these addresses. Returns a function that describes its servers.
+fn watch(pages: &Pages, named: &[&str]) -> impl Fn() -> Vec<String> + use<> {
     let pages = Arc::clone(pages);
     let fetch = move |address: &str| {
         let pages = pages.lock().expect("no panic");
         pages.get(address).map(Value::to_string).ok_or_else(|| "down".to_owned())
     };
     let explorer = Explorer::bind(0, "run", Run::of(SCENARIO).expect("a scenario"));
-    let explorer = explorer.expect("a port").with_live_servers(vec!["a:1".into()], Box::new(fetch));
+    let named = named.iter().map(|address| address.to_string()).collect();
+    let explorer = explorer.expect("a port").with_live_servers(named, Box::new(fetch));
     let url = explorer.url();
     thread::spawn(move || explorer.serve());
     let page = url["http://".len()..url.len() - "/live".len()].parse().expect("an address");
@@ -132,8 +135,13 @@ fn watch(pages: &Pages) -> impl Fn() -> Vec<String> + use<> {
         let answers: Vec<Value> =
             serde_json::from_str(&ask(page, "GET /servers", "").1).expect("JSON");
         let describe = |answer: &Value| {
-            let what = answer["problem"].as_str().or(answer["status"]["server"].as_str());
-            format!("{} {}", answer["address"].as_str().expect("a text"), what.expect("a text"))
+            let address = answer["address"].as_str().expect("a text");
+            let server = answer["status"]["server"].as_str().or(answer["server"].as_str());
+            let server = server.unwrap_or("?");
+            match answer["problem"].as_str() {
+                Some(problem) => format!("{address} {server}: {problem}"),
+                None => format!("{address} {server}"),
+            }
         };
         answers.iter().map(describe).collect()
     }
@@ -144,10 +152,10 @@ fn page_outlives_the_named_server_and_follows_moves() {
     let page = |server, index, first| page_of(server, Some("x"), index, [first, "b:1", "c:1"]);
     let all = [("a:1", "n1"), ("b:1", "n2"), ("c:1", "n3")];
     let pages = Arc::new(Mutex::new(all.map(|(at, server)| (at, page(server, 0, "a:1"))).into()));
-    let servers = watch(&pages);
+    let servers = watch(&pages, &["a:1"]);
     assert_eq!(servers(), ["a:1 n1", "b:1 n2", "c:1 n3"]);
     pages.lock().expect("no panic").remove("a:1");
-    assert_eq!(servers(), ["a:1 down", "b:1 n2", "c:1 n3"]);
+    assert_eq!(servers(), ["a:1 n1: down", "b:1 n2", "c:1 n3"]);
     let moved = [("d:1", "n1"), ("b:1", "n2")].map(|(at, server)| (at, page(server, 5, "d:1")));
     pages.lock().expect("no panic").extend(moved);
     // The first answers name the new address.
@@ -161,18 +169,41 @@ fn page_shows_no_server_of_another_cluster() {
     let pages = Pages::default();
     let set = |at, page| pages.lock().expect("no panic").insert(at, page);
     set("a:1", page_of("n1", Some("x"), 0, http));
-    let servers = watch(&pages);
-    for wrong in [
-        page_of("n2", Some("y"), 0, http),
-        page_of("n3", Some("x"), 0, http),
-        page_of("n2", None, 0, http),
+    set("c:1", page_of("n3", Some("x"), 0, http));
+    let servers = watch(&pages, &["a:1"]);
+    let other = "a server of another cluster answers there";
+    let none = "the server there has stopped, or has not joined a cluster";
+    for (wrong, problem) in [
+        (page_of("n2", Some("y"), 0, http), other),
+        (page_of("n3", Some("x"), 0, http), "n3 answers at its address"),
+        (page_of("n2", None, 0, http), none),
     ] {
         set("b:1", wrong);
-        assert_eq!(servers(), ["a:1 n1"]);
+        assert_eq!(servers(), ["a:1 n1", &format!("b:1 n2: {problem}"), "c:1 n3"]);
     }
     set("b:1", page_of("n2", Some("x"), 0, http));
-    set("a:1", page_of("n1", Some("y"), 9, ["a:1", "y:1", "y:2"]));
-    assert_eq!(servers(), ["a:1 a server of another cluster answers there", "b:1 n2"]);
+    for (cluster, problem) in [(Some("y"), other), (None, none)] {
+        set("a:1", page_of("n1", cluster, 9, ["a:1", "y:1", "y:2"]));
+        assert_eq!(servers(), [&format!("a:1 n1: {problem}"), "b:1 n2", "c:1 n3"]);
+    }
+}
+
+#[test]
+fn an_address_that_never_answered_has_a_name_only_if_it_is_certain() {
+    let servers = |http, named: &[&str]| {
+        let pages = Arc::new(Mutex::new([("a:1", page_of("n1", Some("x"), 0, http))].into()));
+        watch(&pages, named)()
+    };
+    let distinct = ["a:1", "b:1", "c:1"];
+    assert_eq!(servers(distinct, &["b:1", "a:1"]), ["b:1 n2: down", "a:1 n1", "c:1 n3: down"]);
+    assert_eq!(
+        servers(distinct, &["alias:1", "a:1"]),
+        ["alias:1 ?: down", "a:1 n1", "b:1 n2: down", "c:1 n3: down"]
+    );
+    assert_eq!(
+        servers(["a:1", "b:1", "b:1"], &["b:1", "a:1"]),
+        ["b:1 ?: down", "a:1 n1", "b:1 n2: down", "b:1 n3: down"]
+    );
 }
 
 /// Returns the state of a server. Each pair of `terms` is a term and its first index.
