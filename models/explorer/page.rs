@@ -73,6 +73,7 @@ const MODULES: &[(&str, &str)] = &[
     ("history", include_str!("page/history.js")),
     ("main", include_str!("page/main.js")),
     ("live_servers", include_str!("page/live_servers.js")),
+    ("live_history", include_str!("page/live_history.js")),
     ("live", include_str!("page/live.js")),
 ];
 
