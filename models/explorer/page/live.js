@@ -5,29 +5,26 @@ import { h, updateChildren } from "quorate/elements";
 import { History } from "quorate/history";
 import { followKeys } from "quorate/keys";
 import { pack, toFragment } from "quorate/link";
-import { addAbsent, changes, liveTable, newestLeader, SIZE, toFrame } from "quorate/live_servers";
+import { LiveHistory } from "quorate/live_history";
+import { liveTable, newestLeader, SIZE, timeOfDay } from "quorate/live_servers";
 import { votersLine } from "quorate/members";
 import { legend } from "quorate/network";
 import { counted } from "quorate/notation";
-import { report } from "quorate/notices";
+import { notify, report } from "quorate/notices";
 import { moves, themeButton } from "quorate/toolbar";
 
 /** The poll interval in milliseconds. */
 const INTERVAL = 500;
 
-/** The number of answers over which rates are measured. */
-const SAMPLES = 5;
-
-/** The maximum number of changes in the history. */
-const MAX_STEPS = 1000;
+/** The time in milliseconds after which an unanswered poll marks the page as stale. */
+const PATIENCE = 5000;
 
 const element = (id) => document.getElementById(id);
 
 class LivePage {
   constructor() {
     this.history = new History(element("history"), (step) => this.goTo(step));
-    /** The last frames, the oldest first. */
-    this.samples = [];
+    this.recorded = new LiveHistory();
     this.step = 0;
     const open = h("button", {
       "data-key": "open",
@@ -40,54 +37,63 @@ class LivePage {
     element("network").append(h("span", {}), legend());
   }
 
+  /** Freezes or resumes the view. The recording continues, so each change keeps its time. */
   togglePause() {
     this.isPaused = !this.isPaused;
     this.pause.textContent = this.isPaused ? "Continue" : "Pause";
+    if (this.isPaused && this.run) this.render();
+    this.refresh();
   }
 
   /** Polls the servers. */
   async watch() {
-    let hasFailed = false;
     for (;;) {
-      try {
-        const answers = await ask("servers", "GET");
-        if (!this.isPaused) this.addFrame(toFrame(answers, this.samples.at(-1), Date.now()));
-        if (hasFailed) report("");
-        hasFailed = false;
-      } catch (error) {
-        if (!hasFailed) report(error.message);
-        hasFailed = true;
-      }
+      const timer = setTimeout(() => this.onFailure("quorate does not answer."), PATIENCE);
+      await ask("servers", "GET")
+        .finally(() => clearTimeout(timer))
+        .then((answers) => this.onAnswers(answers))
+        .catch((error) => this.onFailure(error.message));
       await new Promise((resolve) => { setTimeout(resolve, INTERVAL); });
     }
   }
 
-  /** Adds a new frame. The last step is always the present state. */
-  addFrame(frame) {
-    const previous = this.samples.at(-1);
-    // Another cluster has taken the port of the page.
-    if (previous && addresses(previous) !== addresses(frame)) {
-      location.reload();
-      return;
+  onAnswers(answers) {
+    if (this.hasFailed) report("");
+    this.hasFailed = false;
+    if (this.recorded.isOfAnotherCluster(answers)) {
+      this.recorded = new LiveHistory();
+      notify("This is another cluster, so the history starts again.");
     }
-    this.samples = [...this.samples, frame].slice(-SAMPLES);
-    const found = previous ? changes(previous, frame) : [];
-    const isPresent = !this.run || this.step === this.run.frames.length - 1;
-    if (!this.run || found.length > 0) {
-      const steps = found.map((change) => ({ ...frame, change }));
-      const all = [...(this.run?.frames ?? [frame]), ...steps];
-      const frames = all.slice(-MAX_STEPS);
-      frames.forEach((earlier) => addAbsent(earlier, frame.servers));
-      this.step = Math.max(0, this.step - (all.length - frames.length));
-      this.run = { frames, size: SIZE };
-      this.history.show(this.run);
-      this.history.moveTo(isPresent ? frames.length - 1 : this.step);
+    this.recorded.add(answers, Date.now());
+    this.refresh();
+  }
+
+  onFailure(message) {
+    if (!this.hasFailed) report(message);
+    this.hasFailed = true;
+    this.recorded.disconnect(Date.now());
+    this.refresh();
+  }
+
+  /** Shows what is recorded. The selection stays on its step, or follows the present. */
+  refresh() {
+    const frames = this.recorded.frames();
+    if (this.isPaused || frames.length === 0) return;
+    const old = this.run;
+    const { recorded } = this;
+    this.run = { frames, size: SIZE, recorded, dropped: recorded.dropped, samples: recorded.samples };
+
+    const isSameCluster = old?.recorded === recorded;
+    if (isSameCluster && this.step < old.frames.length - 1) {
+      this.step = Math.max(0, this.step - (recorded.dropped - old.dropped));
     } else {
-      const { change } = this.run.frames.pop();
-      this.run.frames.push({ ...frame, change });
+      this.step = frames.length - 1;
     }
-    if (isPresent) this.step = this.run.frames.length - 1;
-    if (isPresent || found.length > 0) this.render();
+    if (!isSameCluster || outline(old) !== outline(this.run)) {
+      this.history.show(this.run);
+      this.history.moveTo(this.step);
+    }
+    this.render();
   }
 
   goTo(step) {
@@ -102,13 +108,14 @@ class LivePage {
     const { run, step } = this;
     const last = run.frames.length - 1;
     const frame = run.frames[step];
-    const time = new Date(frame.time).toLocaleTimeString("en", { hour12: false });
-    const text = `${step === last ? "" : `${time}: `}${summary(frame)}`;
+    const isPresent = step === last && !this.isPaused;
+    const time = `${step === last ? "Paused at " : ""}${timeOfDay(frame.time)}`;
+    const text = isPresent ? summary(frame) : `${time}: ${summary(frame)}`;
     updateChildren(element("moves"), moves(step, last, (target) => this.goTo(target)));
     element("verdict").textContent = text;
     updateChildren(element("voters"), votersLine(frame.configuration));
     // Rates belong to the present.
-    const earlier = step === last ? this.samples[0] : null;
+    const earlier = step === last ? run.samples[0] : null;
     updateChildren(element("servers"), liveTable(run, step, earlier));
     const spoken = `Step ${step} of ${last}. ${text}`;
     if (element("position").textContent !== spoken) element("position").textContent = spoken;
@@ -126,17 +133,28 @@ class LivePage {
   }
 }
 
-/** Returns the addresses that the user has given. */
-const addresses = ({ servers }) =>
-  servers.filter(({ found }) => !found).map(({ address }) => address).join();
+/** Returns a text that changes whenever the list of steps or its lanes must be rebuilt. */
+const outline = ({ frames, dropped }) =>
+  [dropped + frames.length, ...frames.at(-1).servers.map(({ id }) => id)].join();
 
 function summary(frame) {
+  const { servers, disconnectedSince } = frame;
+  const stale = servers.some(({ status }) => status) && "the table shows the last known state";
+  const join = (...parts) => parts.filter(Boolean).join(" · ");
+  if (disconnectedSince) {
+    return join(`quorate has not answered since ${timeOfDay(disconnectedSince)}`, stale);
+  }
+  if (servers.every(({ problem }) => problem)) return join("No server answers", stale);
+
   const leader = newestLeader(frame);
-  const silent = frame.servers.filter(({ role }) => role === "down").length;
-  return [
+  const down = servers.filter(({ role }) => role === "down");
+  // An address without a name may belong to a server that is counted already.
+  const silent = down.filter(({ name }) => name).length;
+  const addresses = down.filter(({ name }) => !name).map(({ address }) => address);
+  return join(
     leader ? `${leader.id} leads in term ${leader.term}` : "No server leads",
     silent > 0 && `${counted(silent, "server")} ${silent === 1 ? "does" : "do"} not answer`,
-  ].filter(Boolean).join(" · ");
+    addresses.length > 0 && `no answer at ${addresses.join(", ")}`);
 }
 
 const page = new LivePage();

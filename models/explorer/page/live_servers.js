@@ -1,6 +1,6 @@
 // Live servers in the form of a frame, and their table.
 
-import { h } from "quorate/elements";
+import { h, spaced, termClass } from "quorate/elements";
 import { logCells, STRIDE, visiblePlaces } from "quorate/log";
 import { missingVote, UNKNOWN } from "quorate/members";
 import { serverCell } from "quorate/servers";
@@ -14,49 +14,79 @@ const NO_SNAPSHOT = { index: 0, term: 0 };
 /** The space of a table, so that nothing moves while the logs grow. */
 export const SIZE = { columns: Infinity };
 
+/** The id of a server of which only an address is known. */
+const UNNAMED = "?";
+
+/** Formats a time in milliseconds as the time of day. */
+export const timeOfDay = (time) => new Date(time).toLocaleTimeString("en", { hourCycle: "h23" });
+
 /**
  * Returns the state of all servers as a frame. `answers` come from the servers, and `before` is the
  * previous frame. A server that does not answer keeps its last known state. New members follow at
  * the end, so that each server keeps its place.
  */
 export function toFrame(answers, before, time) {
-  const moved = ({ id }) => answers.find(({ status }) => status?.server === id)?.address;
-  const earlier = (before?.servers ?? [])
-    .map((server) => ({ ...server, address: moved(server) ?? server.address }));
-  const addresses = new Set([...earlier, ...answers].map(({ address }) => address));
-  const known = [...addresses].map((address) => {
-    const last = earlier.find((server) => server.address === address);
-    const silent = { address, found: true, problem: "it does not answer" };
-    const answer = answers.find((it) => it.address === address) ?? silent;
-    return answer.status ? answer : { ...answer, status: last?.status ?? null };
+  const earlier = before?.servers ?? [];
+  const known = inPlaces(answers, earlier).map((answer, place) => {
+    if (answer?.status) return { ...answer, answeredAt: time };
+    const { address, name, status, answeredAt } = earlier[place] ?? {};
+    const unlisted = { address, problem: "it does not answer", isUnlisted: true };
+    return { ...(answer ?? unlisted), name: answer?.name ?? name, status, answeredAt };
   });
   const longest = Math.max(0, ...known.map(({ status }) => status?.last_index ?? 0));
   const servers = known.map((answer) => toServer(answer, Math.max(0, longest - ENTRIES)));
   const committed = { length: Math.max(0, ...servers.map(({ commit }) => commit)) };
   const configuration = newestConfiguration(servers);
   // Nobody expects answers from a removed server.
-  const isGone = ({ id, found, problem }) => found && problem && missingVote(id, configuration);
+  const isGone = ({ name, isUnlisted }) => isUnlisted && (!name || missingVote(name, configuration));
   servers.filter(isGone).forEach((server) => { server.role = "absent"; });
   const none = { action: null, did: [], violated: [], waiting: [] };
   return { time, servers, configuration, committed, ...none };
 }
 
+/**
+ * Returns the answer for each earlier server, or null, followed by those of new servers. The name
+ * identifies a server. The address does so only if one side has no name.
+ */
+function inPlaces(answers, earlier) {
+  const all = answers.map((answer) => ({ ...answer, name: answer.status?.server ?? answer.server }));
+  // The user can name several addresses of one server.
+  const best = (name) => all.find((answer) => answer.name === name && answer.status)
+    ?? all.find((answer) => answer.name === name);
+  const remaining = all.filter((answer) => !answer.name || answer === best(answer.name));
+  const take = (matches) => {
+    const index = remaining.findIndex(matches);
+    return index < 0 ? null : remaining.splice(index, 1)[0];
+  };
+  const byName = earlier.map(({ name }) => take((answer) => name && answer.name === name));
+  const placed = earlier.map(({ name, address }, place) => byName[place]
+    ?? take((answer) => answer.address === address && !(name && answer.name)));
+  return [...placed, ...remaining];
+}
+
+/** Returns a frame in which no server is known to run, because quorate does not answer. */
+export function disconnectedFrame(frame, time) {
+  const servers = frame.servers.map((server) =>
+    (server.role === "absent" ? server : { ...server, role: "down" }));
+  return { ...frame, servers, time, disconnectedSince: frame.time };
+}
+
 /** Returns the configuration of the newest leader, or else that of the longest log. */
 function newestConfiguration(servers) {
-  const byLog = servers.toSorted((a, b) => b.log.length - a.log.length);
+  const byLog = servers.filter(({ status }) => status).sort((a, b) => b.log.length - a.log.length);
   return (newestLeader({ servers }) ?? byLog[0])?.configuration ?? UNKNOWN;
 }
 
-/** Adds servers to an earlier frame, in which they were no members. */
-export function addAbsent(frame, servers) {
-  const absent = servers.slice(frame.servers.length).map(({ id, address }) =>
-    ({ ...toServer({ address, status: null }, 0), id, role: "absent" }));
-  frame.servers.push(...absent);
+/** Returns an earlier frame with a place for each of the servers that have appeared since. */
+export function withAbsent(frame, servers) {
+  const absent = servers.slice(frame.servers.length).map(({ name, address }) =>
+    ({ ...toServer({ address, name }, 0), role: "absent" }));
+  return { ...frame, servers: [...frame.servers, ...absent] };
 }
 
 /** Returns a server as frames show it, with the entries from a place on. */
-function toServer({ address, status, problem, found }, from) {
-  const unknown = { server: address, term: 0, last_index: 0, durable_index: 0, commit_index: 0,
+function toServer({ address, name, status, problem, answeredAt, isUnlisted }, from) {
+  const unknown = { term: 0, last_index: 0, durable_index: 0, commit_index: 0,
     log_terms: [], peers: [] };
   const facts = status ?? unknown;
   const matched = facts.peers.filter(({ progress }) => progress)
@@ -65,8 +95,10 @@ function toServer({ address, status, problem, found }, from) {
     address,
     status,
     problem,
-    found,
-    id: facts.server,
+    name,
+    answeredAt,
+    isUnlisted,
+    id: name ?? UNNAMED,
     role: problem ? "down" : facts.role,
     term: facts.term,
     vote: facts.vote,
@@ -116,8 +148,8 @@ export function liveTable(run, step, earlier) {
   const frame = run.frames[step];
   const places = visiblePlaces(run, step);
   const present = frame.servers.filter(({ role }) => role !== "absent");
-  const rows = present.map((server) => h("tr", { "data-key": server.id, class: server.role },
-    serverCell(server, null, frame, null),
+  const rows = present.map((server) => h("tr", { "data-key": labelOf(server), class: server.role },
+    server.role === "down" ? staleCell(server, frame) : serverCell(server, null, frame, null),
     logCells(server, null, places),
     figures(server, frame, earlier).map((text) => h("td", { class: "figure" }, text))));
   // Large numbers need the width of several columns.
@@ -138,11 +170,31 @@ export function liveTable(run, step, earlier) {
     h("tbody", {}, rows));
 }
 
+/** Returns the name of a server, or else its address. */
+const labelOf = ({ name, address }) => name ?? address;
+
+/** Returns the heading of a server whose current state is unknown. It says how old the row is. */
+function staleCell(server, { configuration, disconnectedSince }) {
+  const { name, address, status, problem, answeredAt, term } = server;
+  const isMembershipKnown = name && configuration.voters.length > 0;
+  const membership = isMembershipKnown && (missingVote(name, configuration) ?? "voter");
+  const age = status ? `last seen at ${timeOfDay(answeredAt)} as ${status.role}` : "never seen";
+  const line = (text) => h("div", { class: "facts", title: text }, text);
+  return h("th", { scope: "row", title: address },
+    h("div", { class: `name ${termClass(term)}` }, spaced(
+      h("span", { class: "id" }, server.id),
+      h("span", { class: "role down" }, disconnectedSince ? "unknown" : "no answer"),
+      status && h("span", { class: "term" }, `term ${term}`))),
+    line([name ? membership : address, age].filter(Boolean).join(" · ")),
+    problem && line(problem));
+}
+
 function figures(server, frame, earlier) {
   const before = earlier?.servers.find(({ id }) => id === server.id);
   const seconds = (frame.time - earlier?.time) / 1000;
   const rate = (read) => {
-    if (!(seconds > 0) || server.problem || !before?.status || before.problem) return "–";
+    const isStale = server.role === "down" || !before?.status || before.problem;
+    if (!(seconds > 0) || isStale) return "–";
     const change = read(server.status) - read(before.status);
     // A server that has started again counts from zero.
     return change >= 0 ? Math.round(change / seconds).toLocaleString("en") : "–";
@@ -160,13 +212,14 @@ export function newestLeader({ servers }) {
   return leaders.sort((a, b) => b.term - a.term)[0];
 }
 
-/** Returns how many entries of the leader are not durable on a server, if a leader is known. */
+/** Returns how many entries of the leader are not durable on a server, or null if it is unknown. */
 function lag({ id, status, problem }, frame) {
   const leader = newestLeader(frame);
   if (!leader) return null;
   const peer = leader.peers.find((it) => it.id === id);
-  const isKnown = peer && !problem;
-  return leader.status.last_index - (isKnown ? peer.matched : status?.durable_index ?? 0);
+  // A leader starts with a match index of zero, which says nothing about the log of the server.
+  if (problem && !peer?.matched) return null;
+  return leader.status.last_index - (peer?.matched ?? status.durable_index);
 }
 
 /**
@@ -192,8 +245,8 @@ function roleChanges(before, after) {
   const present = after.servers.filter(({ role }) => role !== "absent");
   const servers = present.sort((a, b) => Boolean(b.problem) - Boolean(a.problem));
   return servers.flatMap((server) => {
-    const old = before.servers.find(({ address }) => address === server.address);
-    const change = (event, detail = "") => [{ subject: server.id, event, detail }];
+    const old = before.servers[after.servers.indexOf(server)];
+    const change = (event, detail = "") => [{ subject: labelOf(server), event, detail }];
     if (server.problem) return old?.problem ? [] : change("does not answer");
     if (!old || old.problem) return change("answers", server.role);
     if (old.role === server.role && (server.role === "follower" || old.term === server.term)) {
