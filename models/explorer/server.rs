@@ -20,6 +20,7 @@ use crate::live::{Fetch, LiveServers};
 use crate::run::Run;
 use crate::searches::{ModelSearch, Searches};
 use crate::steps::Steps;
+use crate::user_properties::UserProperties;
 use crate::{live_run, page, requests};
 use serde_json::Value;
 use std::io;
@@ -40,6 +41,7 @@ pub struct Explorer {
     address: SocketAddr,
     name: String,
     run: Steps,
+    properties: UserProperties,
     searches: Searches,
     live: LiveServers,
     fetch: Box<Fetch>,
@@ -61,9 +63,23 @@ impl Explorer {
     pub fn listen(port: u16, name: &str, run: Steps) -> io::Result<Explorer> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
         let address = listener.local_addr()?;
-        let (name, searches) = (name.to_owned(), Searches::default());
-        let fetch = Box::new(|_: &str| Err("there are no live servers".to_owned()));
-        Ok(Explorer { listener, address, name, run, searches, live: LiveServers::default(), fetch })
+        Ok(Explorer {
+            listener,
+            address,
+            name: name.to_owned(),
+            run,
+            properties: UserProperties::default(),
+            searches: Searches::default(),
+            live: LiveServers::default(),
+            fetch: Box::new(|_: &str| Err("there are no live servers".to_owned())),
+        })
+    }
+
+    /// Checks the user's properties in each run that the page requests.
+    #[must_use]
+    pub fn with_properties(mut self, properties: UserProperties) -> Explorer {
+        self.properties = properties;
+        self
     }
 
     /// Shows live servers at `/live`. Each address is that of a server's HTTP port, without
@@ -117,8 +133,12 @@ impl Explorer {
                 let text = live_run::scenario(&known)?;
                 Ok(Value::from(text).to_string())
             }),
-            ("POST", "/run") => request.body().and_then(|text| requests::run(&text)),
-            ("POST", "/steps") => request.body().and_then(|text| requests::steps(&text)),
+            ("POST", "/run") => {
+                request.body().and_then(|text| requests::run(&self.properties.apply(&text)))
+            }
+            ("POST", "/steps") => {
+                request.body().and_then(|text| requests::steps(&self.properties.apply(&text)))
+            }
             ("POST", "/search") => request.body().and_then(|text| {
                 let state = self.searches.start(&text)?;
                 Ok(state.to_string())

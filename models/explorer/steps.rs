@@ -7,8 +7,10 @@
 //! - `committed` has only a `length`.
 //! - A frame has the `marks` of an [`AbridgedFrame`], if they differ from those before it.
 //! - `own` describes the properties that the scenario carries.
+//! - `scenario` is the text of the scenario, which the page saves.
 
 use crate::run::{Notes, Run};
+use crate::user_properties::UserProperties;
 use quorate_specification::custom::Properties;
 use quorate_specification::{
     AbridgedFrame, Frame, Scenario, ScenarioError, ServerFrame, abridged_frames, hints,
@@ -31,15 +33,46 @@ impl Steps {
     /// # Errors
     /// Returns the first line that is invalid or impossible, or at which the run exceeds 256 MiB.
     pub fn of(text: &str) -> Result<Steps, ScenarioError> {
-        let (scenario, mut notes) = (Scenario::parse(text)?, Notes::of(text));
+        let scenario = Scenario::parse(text)?;
+        Steps::record(text, &scenario, scenario.expected_violation())
+    }
+
+    /// Runs the scenario in which a check has found a violation of `property`.
+    ///
+    /// The page saves exactly this text. It also checks `custom`, which the text may not carry, and
+    /// opens at that violation, which the text may be unable to name.
+    ///
+    /// # Errors
+    /// Those of [`Steps::of`].
+    pub fn of_counterexample(
+        text: &str,
+        property: &str,
+        custom: &Properties,
+    ) -> Result<Steps, ScenarioError> {
+        let checked = UserProperties::Override(custom.clone()).apply(text);
+        Steps::record(text, &Scenario::parse(&checked)?, Some(property))
+    }
+
+    fn record(
+        text: &str,
+        scenario: &Scenario,
+        expected: Option<&str>,
+    ) -> Result<Steps, ScenarioError> {
+        let mut custom = scenario.properties().clone();
+        if !scenario.has_calm() {
+            custom.give_up_temporal();
+        }
+
+        let mut notes = Notes::of(text);
         let mut json = Json(vec![b'{']);
+        json.field("scenario", &text);
         json.field("heading", &scenario.heading());
         json.field("about", &notes.about);
-        json.field("expected", &scenario.expected_violation());
-        json.field("own", &own(scenario.properties(), Some(&scenario)));
+        json.field("expected", &expected);
+        json.field("own", &own(&custom, Some(scenario)));
         json.0.extend(br#""frames":["#);
         let mut known = Known::default();
-        abridged_frames(&scenario, |abridged| {
+        abridged_frames(scenario, |abridged| {
             json.0.push(b'{');
             json.field("note", &notes.before(abridged.frame.line));
             known.write_changes(abridged, &mut json);

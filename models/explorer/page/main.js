@@ -16,7 +16,7 @@ import { notify, report } from "quorate/notices";
 import { checkedFormulas, incompleteVerdict, uncheckedLines } from "quorate/own";
 import { Picture } from "quorate/picture";
 import { Player } from "quorate/player";
-import { openingStep, prepare, toScenario, toTest } from "quorate/run";
+import { openingStep, prepare, scenarioOf, toScenario, toTest } from "quorate/run";
 import { Search } from "quorate/search";
 import { serversTable } from "quorate/servers";
 import { followStageSize } from "quorate/stage";
@@ -31,9 +31,6 @@ const ADDRESS_DELAY = 200;
 const MAX_SCENARIO = 64 << 20;
 
 const element = (id) => document.getElementById(id);
-
-/** Runs a scenario on the core. */
-const runScenario = async (text) => prepare(await ask("steps", "POST", text));
 
 class Page {
   constructor(data) {
@@ -137,9 +134,15 @@ class Page {
     });
   }
 
+  /** Runs a scenario on the core, which adds the user's properties to it. */
+  async runScenario(text) {
+    return prepare(await ask("steps", "POST", text), this.firstRun.expected);
+  }
+
   /** Returns the run of a scenario, and the scenario in the form of the address. */
   async load(text) {
-    return [await runScenario(text), await pack(text)];
+    const run = await this.runScenario(text);
+    return [run, await pack(scenarioOf(run))];
   }
 
   /** Runs a scenario and adds it to the history of the browser. */
@@ -180,7 +183,7 @@ class Page {
     const text = await unpack(packed, MAX_SCENARIO).catch((error) => {
       throw error instanceof RangeError ? error : new Error("it is incomplete or damaged");
     });
-    return runScenario(text);
+    return this.runScenario(text);
   }
 
   /** Executes a command after the previous one. After an error, the run stays as it is. */
@@ -197,7 +200,7 @@ class Page {
   }
 
   async copyLink() {
-    if (this.isServed) this.packed ||= await pack(toScenario(this.run, this.run.frames.length - 1));
+    if (this.isServed) this.packed ||= await pack(scenarioOf(this.run));
     this.writeAddress();
     const copied = navigator.clipboard.writeText(location.href);
     copied.then(() => notify("The link to this step is copied."),
@@ -205,11 +208,13 @@ class Page {
   }
 
   save() {
-    const { text, last, expected } = toTest(this.run);
+    const { run } = this;
+    // The first run is saved as the command has given it, which is the file of `--save`.
+    const { text, last, expected } = run === this.firstRun ? { text: scenarioOf(run) } : toTest(run);
     const url = URL.createObjectURL(new Blob([text], { type: "text/plain" }));
     h("a", { download: "run.txt", href: url }).click();
     URL.revokeObjectURL(url);
-    const end = last < this.run.frames.length - 1 ? ` It ends with step ${last}.` : "";
+    const end = last < run.frames.length - 1 ? ` It ends with step ${last}.` : "";
     const violation = expected ? ` It expects the violation of ${expected}.${end}` : "";
     notify(`The scenario is saved as run.txt.${violation}`);
   }

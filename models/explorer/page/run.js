@@ -4,6 +4,9 @@ import { markStopped } from "quorate/stopping";
 
 const WIDTH = 100;
 
+/** The name under which a frame lists a formula that cannot be evaluated. */
+const EVALUATION = "Evaluation";
+
 /** The lines for messages and writes in the whole table, and the fewest in one row. */
 const [TABLE_LINES, ROW_LINES] = [9, 3];
 
@@ -18,8 +21,14 @@ const withAlignedLogs = (server) => ({
   disk: aligned(Math.max(server.disk_snapshot.index, server.omitted ?? 0), server.disk),
 });
 
-/** Fills in what a frame omits because it did not change, and measures the run. */
-export function prepare(run) {
+/**
+ * Fills in what a frame omits because it did not change, and measures the run.
+ *
+ * The expected violation comes first in its frame. A continuation expects none, so `preferred`
+ * names the property for that case.
+ */
+export function prepare(run, preferred) {
+  const isNamed = ([name]) => name === (run.expected ?? preferred);
   const received = [];
   let last;
   const frames = run.frames.map((frame) => {
@@ -28,7 +37,8 @@ export function prepare(run) {
       received[place] = { ...received[place], ...server };
       return withAlignedLogs(received[place]);
     });
-    last = { ...last, ...frame, servers };
+    const violated = frame.violated.toSorted((a, b) => isNamed(b) - isNamed(a));
+    last = { ...last, ...frame, servers, violated };
     return last;
   });
   return { ...run, frames: markStopped(frames), size: measure(frames) };
@@ -52,6 +62,8 @@ function measure(frames) {
 
 /** Returns the step of the expected violation, or else of the first one, or else the start. */
 export function openingStep({ frames, expected }) {
+  // Other formulas may fail earlier, under the same name.
+  if (expected === EVALUATION) return frames.length - 1;
   const first = (test) => frames.findIndex(({ violated }) => violated.some(test));
   const steps = [first(([name]) => name === expected), first(() => true)];
   // No single step violates a property like Recoverability. Its counterexample ends in the state.
@@ -79,11 +91,15 @@ function comment(text) {
   return lines;
 }
 
+/** Returns the text from which the core has made a run. Whole frames come without it. */
+export const scenarioOf = (run) => run.scenario ?? toScenario(run, run.frames.length - 1);
+
 /**
- * Returns a scenario that passes as a test, its last step, and the violation that it expects.
+ * Returns a scenario that passes as a test, its last step, and the expectation that was added.
  *
  * Such a scenario ends with the expected violation. So it ends with the last step that violates a
- * property for the first time.
+ * property for the first time. A scenario stays as it is if it already expects a violation, or if
+ * it ends with an error of evaluation, which is no property.
  */
 export function toTest(run) {
   const seen = new Set();
@@ -93,6 +109,6 @@ export function toTest(run) {
     if (first) [last, expected] = [step, first[0]];
     violated.forEach(([name]) => seen.add(name));
   });
-  const text = toScenario(run, last, expected ? [`expect violated ${expected}`] : []);
-  return { text, last, expected };
+  if (run.expected || !expected || expected === EVALUATION) return { text: scenarioOf(run) };
+  return { text: toScenario(run, last, [`expect violated ${expected}`]), last, expected };
 }

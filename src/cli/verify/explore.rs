@@ -10,9 +10,10 @@ use crate::cli::verify::explore_models::search_models;
 use crate::cli::verify::files::Files;
 use crate::cli::verify::invariants::Invariants;
 use crate::cli::verify::stories::read;
-use quorate_explorer::{Explorer, NEW_RUN, Steps, saved};
+use quorate_explorer::{Explorer, NEW_RUN, Steps, UserProperties, saved};
 use quorate_models::{NAMED, find};
-use quorate_specification::{Scenario, replay, script};
+use quorate_specification::custom::{EVALUATION, Properties};
+use quorate_specification::{Scenario, ScenarioError, replay, script};
 use std::path::{Path, PathBuf};
 use std::thread;
 
@@ -87,13 +88,14 @@ pub(crate) fn run(
         }
         one_or_none => {
             let (name, text) = scenario(one_or_none.first().map(String::as_str))?;
-            let text = invariants.put_into(text)?;
+            let properties = user_properties(invariants, &name, &text)?;
+            let text = properties.apply(&text);
             must_be_decidable(&name, &text)?;
             if html.is_some() {
                 save_page(html.as_deref(), &name, &text)?;
                 return Ok(Exit::Holds);
             }
-            new_explorer(*port, &name, &text)?
+            new_explorer(*port, &name, &text)?.with_properties(properties)
         }
     };
     print(&format!("{}\nCtrl-C ends it\n", explorer.url()))?;
@@ -150,22 +152,56 @@ pub(crate) fn save_page(file: Option<&Path>, name: &str, text: &str) -> Result<(
     write(file, &saved(name, &run_of(name, text)?))
 }
 
+/// Saves the page of a counterexample, if a file is named. Its button Save writes `script`.
+pub(crate) fn save_counterexample(
+    file: Option<&Path>,
+    script: &str,
+    property: &str,
+    why: &str,
+    custom: &Properties,
+) -> Result<(), Failure> {
+    let Some(file) = file else { return Ok(()) };
+    let title = match why.split_once(": ") {
+        Some((formula, _)) if property == EVALUATION => format!("Cannot evaluate {formula}"),
+        _ => property.to_owned(),
+    };
+    let run = Steps::of_counterexample(script, property, custom);
+    write(file, &saved(&title, &run.map_err(|error| invalid(&title, &error))?))
+}
+
 /// Returns the command that shows a scenario.
 pub(crate) fn command(file: &Path) -> String {
     format!("{QUORATE} explore {}", shell_word(&file.display().to_string()))
 }
 
+/// Returns the properties for all runs of a page: those of `--invariant`, or else those that its
+/// first scenario carries.
+fn user_properties(
+    invariants: &Invariants,
+    name: &str,
+    text: &str,
+) -> Result<UserProperties, Failure> {
+    if invariants.is_given() {
+        return Ok(UserProperties::Override(invariants.load()?));
+    }
+    let scenario = Scenario::parse(text).map_err(|error| invalid(name, &error))?;
+    Ok(UserProperties::Fallback(scenario.properties().clone()))
+}
+
 /// Refuses the temporal formulas that `quorate replay` refuses.
 fn must_be_decidable(name: &str, text: &str) -> Result<(), Failure> {
-    let fail = |error| Failure::new(Exit::BadData, format_args!("{name}: {error}"));
+    let fail = |error| invalid(name, &error);
     let scenario = Scenario::parse(text).map_err(fail)?;
     scenario.properties().must_be_safety().or_else(|_| replay(&scenario).map(drop).map_err(fail))
 }
 
 /// Runs a scenario.
 fn run_of(name: &str, text: &str) -> Result<Steps, Failure> {
-    let fail = |error| Failure::new(Exit::BadData, format_args!("{name}: {error}"));
-    Steps::of(text).map_err(fail)
+    Steps::of(text).map_err(|error| invalid(name, &error))
+}
+
+fn invalid(name: &str, error: &ScenarioError) -> Failure {
+    Failure::new(Exit::BadData, format_args!("{name}: {error}"))
 }
 
 /// Returns the name and the text of the scenario that the page shows first.

@@ -368,7 +368,14 @@ impl Run<'_> {
         let arguments = self.arguments;
         if let Verdict::Violated(found) = &report.verdict {
             arguments.save.iter().try_for_each(|file| write(file, &found.script))?;
-            explore::save_page(arguments.html.as_deref(), found.property, &found.script)?;
+            let html = arguments.html.as_deref();
+            explore::save_counterexample(
+                html,
+                &found.script,
+                found.property,
+                &found.why,
+                self.custom,
+            )?;
             arguments.export.found(found, false)?;
         }
         coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(report))

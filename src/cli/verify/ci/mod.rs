@@ -144,7 +144,7 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
     };
     github::report(&outcomes, &summary, &remark, warnings)?;
     if let Some(violated) = violated {
-        write(&arguments.html, &page::html(violated))?;
+        write(&arguments.html, &page::html(violated, &request.custom))?;
         print(&format!("the counterexample is in {}\n", shown(&arguments.html)))?;
     }
 
@@ -487,10 +487,11 @@ mod tests {
     #[test]
     fn every_counterexample_has_a_page() {
         let mut violated = outcome("smoke", Kind::Failed, "VIOLATED");
-        let text = page::html(&violated);
+        let custom = super::Properties::default();
+        let text = page::html(&violated, &custom);
         assert!(text.contains("VIOLATED &lt;smoke&gt;\nsecond line</pre>"), "{text}");
         violated.script = quorate_explorer::NEW_RUN.into();
-        assert!(page::html(&violated).contains("\"frames\":"));
+        assert!(page::html(&violated, &custom).contains("\"frames\":"));
     }
 
     #[test]
@@ -506,7 +507,8 @@ mod tests {
         let mut failed = outcome("smoke", Kind::Failed, "VIOLATED");
         failed.details = "a\x1b[2J\r\n::error::b ##[error]\n".into();
         let failed = [failed];
-        for text in [junit::xml(&failed), github::annotations(&failed), page::html(&failed[0])] {
+        let html = page::html(&failed[0], &super::Properties::default());
+        for text in [junit::xml(&failed), github::annotations(&failed), html] {
             assert!(text.contains(r"a\u001b[2J\r"), "{text}");
             assert!(text.contains(r"\u003a:error::b \u0023#[error]"), "{text}");
         }

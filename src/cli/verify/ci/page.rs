@@ -3,13 +3,15 @@
 use crate::cli::verify::ci::junit::escaped;
 use crate::cli::verify::ci::outcome::Outcome;
 use quorate_explorer::{Steps, saved};
+use quorate_specification::custom::Properties;
 
 /// Returns the explorer with the run of a counterexample. If it is no run of the core from the
 /// start, the page has its report as text.
-pub(crate) fn html(Outcome { name, details, script, .. }: &Outcome) -> String {
-    match Steps::of(script) {
-        Ok(run) => saved(name, &run),
-        Err(_) => format!(
+pub(crate) fn html(outcome: &Outcome, custom: &Properties) -> String {
+    let Outcome { name, details, script, property, .. } = outcome;
+    match property.map(|property| Steps::of_counterexample(script, property, custom)) {
+        Some(Ok(run)) => saved(name, &run),
+        _ => format!(
             "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
              <meta name=\"viewport\" content=\"width=device-width\">\n\
              <meta name=\"color-scheme\" content=\"light dark\">\n\

@@ -50,10 +50,12 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     if let Some(minimal) = minimal.as_ref().map(|minimal| &minimal.failure) {
         let script = minimal.script_with(custom);
         arguments.save.iter().try_for_each(|file| write(file, &script))?;
-        explore::save_page(arguments.html.as_deref(), minimal.violation.property, &script)?;
+        let found = &minimal.violation;
+        let html = arguments.html.as_deref();
+        explore::save_counterexample(html, &script, found.property, &found.why, custom)?;
         let save = || line.with("--save", COUNTEREXAMPLE).to_string();
         let next = arguments.save.as_deref().map_or_else(save, explore::command);
-        invariants::must_be_verdict(minimal.violation.property, &minimal.violation.why, next)?;
+        invariants::must_be_verdict(found.property, &found.why, next)?;
     }
     let evaluated = formulas.as_ref().map(|formulas| formulas.evaluated());
     let finished = Finished {
