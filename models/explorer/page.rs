@@ -30,6 +30,7 @@ const MODULES: &[(&str, &str)] = &[
     ("elements", include_str!("page/elements.js")),
     ("menu", include_str!("page/menu.js")),
     ("link", include_str!("page/link.js")),
+    ("text_file", include_str!("page/text_file.js")),
     ("notation", include_str!("page/notation.js")),
     ("core_worker", include_str!("page/core_worker.js")),
     ("web_assembly", include_str!("page/web_assembly.js")),

@@ -58,3 +58,51 @@ test("the page stays when the server ends", async () => {
   await page.keyboard.press("Home");
   await atStep(page, 0, 1);
 });
+
+test("Back keeps an entry of the history that it cannot open without the server", async () => {
+  const { address, child } = await explore();
+  const page = await openPage(address, { expected: /ERR_CONNECTION/ });
+  await perform(page, "election_timeout n1");
+  await page.waitForURL(/#.+\.1$/);
+  const earlier = page.url();
+  await perform(page, "sync n1 1");
+  await page.waitForURL(/#.+\.2$/);
+  child.kill();
+  await new Promise((resolve) => { child.once("exit", resolve); });
+
+  await page.goBack();
+  await problem(page, /no longer answers/);
+  await page.keyboard.press("Home");
+  await atStep(page, 0, 2);
+  // Like a move, this writes the address, but without a delay.
+  await page.locator('[data-key="link"]').click();
+  await page.locator("#notice", { hasText: /cop/ }).waitFor();
+  assert.equal(await page.evaluate(() => location.href), earlier);
+
+  await page.goForward();
+  await atStep(page, 2, 2);
+  await page.keyboard.press("Home");
+  await page.waitForURL(/#.+\.0$/);
+});
+
+test("a file is decoded as on the command line", async () => {
+  const { address } = await explore();
+  const page = await openPage(address);
+  const open = (name, buffer) =>
+    page.locator('input[type="file"]').setInputFiles({ name, mimeType: "text/plain", buffer });
+  await open("picture.png", Buffer.from("89504e470d0a1a0a", "hex"));
+  await problem(page, /^picture\.png is not a text file/);
+  await open("zeros", Buffer.alloc(64));
+  await problem(page, /^zeros is not a text file/);
+
+  const text = (title) => `\ufeff# ${title}\r\nscenario version=1\r\nsetting servers=2 network=faulty\r\nend\r\n`;
+  const files = {
+    "UTF-8 é": Buffer.from(text("UTF-8 é")),
+    "UTF-16LE é": Buffer.from(text("UTF-16LE é"), "utf16le"),
+    "UTF-16BE é": Buffer.from(text("UTF-16BE é"), "utf16le").swap16(),
+  };
+  for (const [title, buffer] of Object.entries(files)) {
+    await open("run.txt", buffer);
+    await page.locator("h1", { hasText: title }).waitFor();
+  }
+});

@@ -5,6 +5,11 @@ import { WebAssemblyCore } from "quorate/web_assembly";
 const module = document.getElementById("core").textContent.trim();
 const embedded = module && new WebAssemblyCore(module);
 
+/** The error of a request that the server has not answered. It may succeed later. */
+export class NoAnswer extends Error {
+  message = "quorate no longer answers. Start it again to continue.";
+}
+
 /** Sends a request to the core. Returns its answer. */
 export async function ask(path, method, body) {
   const { answer, problem } = embedded ? await embedded.ask(path, method, body)
@@ -14,10 +19,12 @@ export async function ask(path, method, body) {
 }
 
 async function askServer(path, method, body) {
-  const response = await fetch(path, { method, body }).catch(() => {
-    throw new Error("quorate no longer answers. Start it again to continue.");
-  });
-  return response.ok ? { answer: await response.json() } : { problem: await response.text() };
+  try {
+    const response = await fetch(path, { method, body });
+    return response.ok ? { answer: await response.json() } : { problem: await response.text() };
+  } catch {
+    throw new NoAnswer();
+  }
 }
 
 /** Adds the text of the line to an error that begins with the number of a line. */

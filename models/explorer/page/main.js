@@ -2,7 +2,7 @@
 
 import { commentAt } from "quorate/caption";
 import { CompactRows } from "quorate/compact_rows";
-import { ask } from "quorate/core";
+import { NoAnswer, ask } from "quorate/core";
 import { h, replaceChildren } from "quorate/elements";
 import { History } from "quorate/history";
 import { followKeys } from "quorate/keys";
@@ -22,6 +22,7 @@ import { serversTable } from "quorate/servers";
 import { followStageSize } from "quorate/stage";
 import { effects, introduction, propertyList, verdict } from "quorate/step";
 import { keepStopped } from "quorate/stopping";
+import { readText } from "quorate/text_file";
 import { commands, moves } from "quorate/toolbar";
 
 /** The delay before a move changes the address, because browsers limit the rate of changes. */
@@ -43,6 +44,8 @@ class Page {
     if (this.isServed) element("search").append(...new Search(this, data.goals).elements);
     /** The last command. Commands run one after another. */
     this.running = Promise.resolve();
+    /** The fragment that the page has opened or written last. It overwrites no other. */
+    this.ownFragment = null;
     this.picture = new Picture(this.isServed);
     this.compactRows = new CompactRows();
     this.player = new Player(this);
@@ -151,12 +154,13 @@ class Page {
     this.writeAddress();
     this.show(run, packed, step);
     history.pushState(null, "", toFragment(packed, this.step));
+    this.ownFragment = location.hash;
   }
 
   async openFile(input) {
     const [file] = input.files;
     if (file?.size > MAX_SCENARIO) report(`The file has more than ${MAX_SCENARIO >> 20} MiB.`);
-    else if (file) await this.open(await file.text(), null);
+    else if (file) await readText(file).then((text) => this.open(text, null), (error) => report(error.message));
     // The user can choose the same file again.
     input.value = "";
   }
@@ -166,12 +170,16 @@ class Page {
     this.player.pause();
     clearTimeout(this.addressTimer);
     return this.attempt(async () => {
+      const fragment = location.hash;
       try {
-        const { packed, step } = parseFragment(location.hash);
+        const { packed, step } = parseFragment(fragment);
         if (this.run && packed === this.packed) this.goTo(step ?? this.step);
         else this.show(packed ? await this.runLink(packed) : this.firstRun, packed, step);
+        this.ownFragment = fragment;
       } catch (error) {
         if (!this.run) this.show(this.firstRun, "", null);
+        // Only an invalid link is replaced. Any other opens when the server runs again.
+        if (!(error instanceof NoAnswer)) this.ownFragment = fragment;
         this.writeAddress();
         throw new Error(`This link cannot be opened: ${error.message}`);
       }
@@ -193,18 +201,22 @@ class Page {
     return this.running;
   }
 
-  /** Writes the current step into the address. */
+  /** Writes the current step into the address, unless that holds a run which was not opened. */
   writeAddress() {
     clearTimeout(this.addressTimer);
+    if (location.hash !== this.ownFragment) return;
     history.replaceState(null, "", toFragment(this.packed, this.step));
+    this.ownFragment = location.hash;
   }
 
   async copyLink() {
     if (this.isServed) this.packed ||= await pack(scenarioOf(this.run));
     this.writeAddress();
-    const copied = navigator.clipboard.writeText(location.href);
+    const link = new URL(toFragment(this.packed, this.step), location.href).href;
+    const hint = link === location.href ? " The address bar holds the link." : "";
+    const copied = navigator.clipboard.writeText(link);
     copied.then(() => notify("The link to this step is copied."),
-      () => notify("The browser does not allow copying. The address bar holds the link."));
+      () => notify(`The browser does not allow copying.${hint}`));
   }
 
   save() {
