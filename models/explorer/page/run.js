@@ -37,8 +37,8 @@ export function prepare(run, preferred) {
       received[place] = { ...received[place], ...server };
       return withAlignedLogs(received[place]);
     });
-    const violated = frame.violated.toSorted((a, b) => isNamed(b) - isNamed(a));
-    last = { ...last, ...frame, servers, violated };
+    last = { ...last, ...frame, servers };
+    last.violated = last.violated.toSorted((a, b) => isNamed(b) - isNamed(a));
     return last;
   });
   return { ...run, frames: markStopped(frames), size: measure(frames) };
