@@ -23,7 +23,8 @@ export function serversTable(run, step, perform) {
   const rows = frame.servers.map((server, row) => {
     const previous = before?.servers[row];
     const lines = run.size.lines[row];
-    return h("tr", { "data-key": server.id, style: `--lines: ${lines}` },
+    // When a focused button disappears, its row takes the focus. The row's first button is Stop.
+    return h("tr", { "data-key": server.id, tabindex: -1, style: `--lines: ${lines}` },
       serverCell(server, previous, frame, perform),
       hasEarlier && earlierCell(server, places[0]),
       logCells(server, previous, places),
