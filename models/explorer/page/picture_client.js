@@ -16,6 +16,8 @@ import { wordSymbol } from "quorate/picture_symbols";
 /** The effect of a reply, such as "answers r1: written at 2" or "answers r1: not leader, try n2". */
 const REPLY = /^answers r\d+: (.+?)(?: at \d+|, try \w+)?$/;
 
+const NO_LEADER = "The client sends its writes to the leader, and there is none. Elect one first.";
+
 /** @type {(frame: Frame) => string[]} */
 const replies = ({ did }) => did.filter((effect) => REPLY.test(effect));
 
@@ -89,7 +91,7 @@ function writeCommand(frame) {
 export function drawClient(frame, layout, perform) {
   const outcome = replies(frame).at(-1)?.replace(REPLY, "$1") ?? (frame.waiting.length > 0 ? "waiting" : "");
 
-  const client = control("client", "the client", writeCommand, frame, perform);
+  const client = control("client", "the client", writeCommand, frame, perform, NO_LEADER);
   client.append(svg("g", { class: "client", transform: translation(layout.client) },
     svg("rect", { class: "click-area", x: -28, y: -18, width: 56, height: 56, rx: 8 }),
     svg("path", { d: "M-15-12h30v21h-30zM-20 14h40M-9-6l5 4-5 4M0 3h7" }),
