@@ -68,6 +68,7 @@ const MODULES: &[(&str, &str)] = &[
     ("next", include_str!("page/next.js")),
     ("notices", include_str!("page/notices.js")),
     ("keys", include_str!("page/keys.js")),
+    ("search_answer", include_str!("page/search_answer.js")),
     ("search", include_str!("page/search.js")),
     ("toolbar", include_str!("page/toolbar.js")),
     ("drawing", include_str!("page/drawing.js")),
