@@ -24,7 +24,7 @@ const OPERATOR_WEIGHTS: [(ActionKind, u32); 2] =
     [(ActionKind::Change, 4), (ActionKind::Transfer, 1)];
 
 /// The maximum number of actions in a random run.
-const MAX_ACTIONS: usize = 300;
+pub(crate) const MAX_ACTIONS: usize = 300;
 
 /// The time in which the breadth-first search, or other random runs, may find a shorter path.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -163,7 +163,7 @@ impl RandomRuns<'_> {
     /// Returns a random action: first a kind by weight, then one of the enabled actions.
     fn choose(&mut self, cluster: &Cluster, weights: &[(ActionKind, u32)]) -> Option<Action> {
         let sum: u32 = weights.iter().map(|(_, weight)| weight).sum();
-        // An election timeout is always enabled, so the loop ends.
+        // A search needs a server that is up. Its election timeout is enabled, so the loop ends.
         loop {
             let mut rest = self.random.u32(..sum);
             let (kind, _) = weights.iter().find(|(_, weight)| {
@@ -173,6 +173,7 @@ impl RandomRuns<'_> {
             })?;
             self.enabled.clear();
             cluster.enabled_actions(&Choices::only(*kind), &mut self.enabled);
+            self.enabled.retain(|action| self.search.allows(action));
             if !self.enabled.is_empty() {
                 let place = self.random.usize(..self.enabled.len());
                 return Some(self.enabled.swap_remove(place));

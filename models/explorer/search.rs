@@ -1,11 +1,14 @@
 //! The shared state of a search for actions that lead from one step of a run to a goal.
 //!
 //! Several threads search with different strategies. They report their progress here, and stop when
-//! the search is over. **No strategy heals a cut,** so a server that is cut off stays so.
+//! the search is over. **Faults last:** no strategy heals a cut, or starts a server that is down.
 
+use crate::faults::{Faults, crash_servers};
+use crate::obstacle::obstacle;
 use crate::target::Target;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, Cluster, NetworkKind, Setup, with_duplicates};
+use quorate_core::ServerSet;
 use quorate_specification::{
     CheckedCluster, Scenario, Transition, abridged_frames, guarded, reachability,
 };
@@ -22,6 +25,9 @@ pub struct Search {
     setup: Setup,
     start: Cluster,
     target: Target,
+    faults: Faults,
+    /// The reason why the search is over before it begins.
+    obstacle: Option<String>,
     /// Whether no action comes before the search, and all servers begin with empty disks.
     is_at_start: bool,
     begun: Instant,
@@ -35,14 +41,18 @@ pub struct Search {
 
 impl Search {
     /// Parses a request: the name of a goal on the first line, and then a scenario. The search
-    /// begins at the end of the scenario.
+    /// begins at the end of the scenario. The servers that the user has stopped may follow the goal,
+    /// as in `write_done {n2,n3}`. The faults of a line `calm` last as well.
     ///
     /// # Errors
     /// Returns the reason why the goal or the scenario is invalid.
     pub fn parse(request: &str) -> Result<Search, String> {
-        let (name, text) = request.split_once('\n').unwrap_or((request, ""));
-        let goal = reachability::find(name.trim())
+        let (first_line, text) = request.split_once('\n').unwrap_or((request, ""));
+        let first_line = first_line.trim();
+        let (name, stopped) = first_line.split_once(' ').unwrap_or((first_line, "{}"));
+        let goal = reachability::find(name)
             .ok_or_else(|| format!("{name:?}; expected a goal from `quorate list`"))?;
+        let stopped = ServerSet::from_notation(stopped).map_err(|error| error.to_string())?;
         let scenario = Scenario::parse(text).map_err(|error| error.to_string())?;
         let setup = scenario.setup_at(usize::MAX);
         let mut start = CheckedCluster::begin(&scenario).cluster().clone();
@@ -59,7 +69,16 @@ impl Search {
             guarded(|| start.perform(&scenario.setup_at(*line).parameters, &action))?
                 .map_err(|error| format!("{action}: {error}"))?;
         }
-        Ok(Search { is_at_start, ..Search::new(setup, start, Target::Goal(goal), TIME_LIMIT) })
+
+        let calm = scenario.calm().cloned().unwrap_or_default();
+        let down = stopped.iter().chain(calm.down.iter()).collect();
+        crash_servers(&mut start, &setup.parameters, down);
+        Ok(Search {
+            faults: Faults { down, hung: calm.hung },
+            obstacle: obstacle(goal, &setup, &start, down),
+            is_at_start: is_at_start && down.is_empty(),
+            ..Search::new(setup, start, Target::Goal(goal), TIME_LIMIT)
+        })
     }
 
     /// Creates a search that begins in this state, and ends after this time.
@@ -68,6 +87,8 @@ impl Search {
             setup,
             start,
             target,
+            faults: Faults::default(),
+            obstacle: None,
             is_at_start: false,
             begun: Instant::now(),
             time_limit,
@@ -99,15 +120,21 @@ impl Search {
         self.is_at_start
     }
 
+    /// Returns whether the lasting faults allow an action.
+    pub(crate) fn allows(&self, action: &Action) -> bool {
+        self.faults.allow(action)
+    }
+
     /// Returns the time since the search has begun.
     pub(crate) fn elapsed(&self) -> Duration {
         self.begun.elapsed()
     }
 
     /// Returns whether all threads must end: the goal is found, the user has cancelled the search,
-    /// or it has reached the time limit.
+    /// it has an obstacle, or it has reached the time limit.
     pub fn is_over(&self) -> bool {
         self.is_cancelled.load(Ordering::Relaxed)
+            || self.obstacle.is_some()
             || self.elapsed() >= self.time_limit
             || self.found().is_some()
     }
@@ -202,6 +229,9 @@ impl Search {
     /// Performs an action. Returns whether it reaches the goal. An impossible action changes
     /// nothing and returns `None`, as does an action that fails an assertion.
     pub(crate) fn perform(&self, cluster: &mut Cluster, action: &Action) -> Option<bool> {
+        if !self.allows(action) {
+            return None;
+        }
         let before = cluster.clone();
         match guarded(|| cluster.perform(&self.setup.parameters, action)) {
             Ok(Ok(result)) => {
@@ -218,7 +248,7 @@ impl Search {
     }
 
     /// Returns the state for the page: `found` with the actions, or `running` or `ended` with what
-    /// was searched.
+    /// was searched. An ended search has an `obstacle`, `is_out_of_time`, or was cancelled.
     pub(crate) fn state(&self) -> Value {
         // A search that finds its goal is over, so the result is read later.
         let is_over = self.is_over();
@@ -228,10 +258,22 @@ impl Search {
         }
         json!({
             "state": if is_over { "ended" } else { "running" },
+            "obstacle": self.obstacle,
+            "is_out_of_time": self.elapsed() >= self.time_limit,
             "seconds": self.elapsed().as_secs(),
             "states": self.states(),
             "depth": self.depth(),
             "random_runs": self.random_runs(),
         })
     }
+}
+
+#[test]
+fn a_search_says_that_its_time_has_run_out() {
+    let search = Search::parse(&format!("leader_elected\n{}", crate::NEW_RUN)).expect("a request");
+    assert_eq!(search.state()["is_out_of_time"], false);
+
+    let state = Search { time_limit: Duration::ZERO, ..search }.state();
+    assert_eq!(state["state"], "ended");
+    assert_eq!(state["is_out_of_time"], true);
 }

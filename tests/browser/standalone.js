@@ -47,7 +47,7 @@ test("a user steps, searches and makes mistakes without a server", async () => {
   await page.locator('[data-key="search"]').click();
   await page.locator(".progress", { hasText: "random run" }).waitFor();
   await page.locator('[data-key="search"]').click();
-  await page.locator("#notice", { hasText: "does not prove" }).waitFor();
+  await page.locator("#answer", { hasText: "does not prove" }).waitFor();
 
   await page.locator('input[type="file"]').setInputFiles({
     name: "notes.txt", mimeType: "text/plain", buffer: Buffer.from("a shopping list\n"),

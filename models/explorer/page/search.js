@@ -4,6 +4,8 @@ import { ask } from "quorate/core";
 import { h } from "quorate/elements";
 import { counted } from "quorate/notation";
 import { notify, report } from "quorate/notices";
+import { clearAnswer, covered, offerResult, showNoResult } from "quorate/search_answer";
+import { isDown } from "quorate/stopping";
 
 /** The poll interval in milliseconds. */
 const POLL_INTERVAL = 250;
@@ -11,10 +13,11 @@ const POLL_INTERVAL = 250;
 /** Returns a goal as the end of the sentence "Go on until ...". */
 const inSentence = (reading) => reading[0].toLowerCase() + reading.slice(1).replace(/\.$/, "");
 
-/** Describes what a search has tried. */
-function covered({ states, depth, random_runs: runs }) {
-  const distance = depth > 0 ? ` up to ${counted(depth, "step")} from here` : "";
-  return `${counted(states, "state")}${distance} and ${counted(runs, "random run")}`;
+/** Returns the comment for the actions of a search. It names their steps, so it stays true after them. */
+function caption({ step, until }, actions) {
+  const last = step + actions.length;
+  const steps = actions.length === 1 ? `step ${last}` : `steps ${step + 1} to ${last}`;
+  return `# A search has added ${steps}. In step ${last}, ${until}.`;
 }
 
 const wait = (duration) => new Promise((resolve) => { setTimeout(resolve, duration); });
@@ -50,9 +53,38 @@ export class Search {
 
   async run() {
     const { page } = this;
-    const scenario = page.scenarioHere();
     const goal = this.select.value;
-    const { number, ...first } = await ask("search", "POST", `${goal}\n${scenario()}`);
+    const until = this.select.selectedOptions[0].textContent;
+    page.player.pause();
+    clearAnswer();
+
+    // The search begins after the commands that the user has already given.
+    await page.running;
+    const { run, step } = page;
+    const scenario = page.scenarioHere();
+    const frame = run.frames[step];
+    const stopped = frame.servers.map(({ id }) => id).filter((id) => isDown(frame, id));
+    const question = { goal, until, run, step, stopped, scenario: scenario() };
+
+    const answer = await this.poll(`${goal} {${stopped.join(",")}}\n${question.scenario}`);
+    if (answer.state === "ended") return showNoResult(question, answer);
+
+    const { actions } = answer;
+    const open = async () => {
+      page.player.pause();
+      await page.push(scenario([caption(question, actions), ...actions]), Infinity);
+      clearAnswer();
+      notify(`${counted(actions.length, "action")} until ${until}.`);
+    };
+    return page.attempt(() => {
+      const hasMovedOn = page.run !== run || page.step !== step || page.player.isPlaying;
+      return hasMovedOn ? offerResult(question, () => page.attempt(open)) : open();
+    });
+  }
+
+  /** Sends a request, and shows the progress of its search. Returns the last state. */
+  async poll(request) {
+    const { number, ...first } = await ask("search", "POST", request);
     let answer = first;
     while (answer.state === "running") {
       this.progress.textContent = `${answer.seconds} s: ${covered(answer)}`;
@@ -60,12 +92,6 @@ export class Search {
       answer = await ask("search", "GET");
       if (answer.number !== number) throw new Error("Another page has started a search.");
     }
-    if (answer.state === "ended") {
-      notify(`Searched ${covered(answer)}; that does not prove that the goal is unreachable.`);
-      return;
-    }
-    await page.attempt(() => page.push(scenario(answer.actions), Infinity));
-    notify(`${counted(answer.actions.length, "action")} until ${
-      this.select.querySelector(`[value="${goal}"]`).textContent}.`);
+    return answer;
   }
 }

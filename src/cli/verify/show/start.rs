@@ -5,8 +5,9 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::shell_word;
 use crate::cli::verify::stories;
-use quorate_cluster::{Action, Cluster, Setup};
+use quorate_cluster::{Cluster, Setup};
 use quorate_core::{Index, ServerId};
+use quorate_explorer::crash_servers;
 use quorate_specification::convergence::CalmLine;
 use quorate_specification::custom::Properties;
 use quorate_specification::rules::{configuration_at, has_majority};
@@ -54,18 +55,10 @@ impl Start {
         Ok(start)
     }
 
-    /// Crashes the servers that are down, so that no question sees what they had only in memory.
+    /// Crashes the servers that are down, and adds those steps to the scenario.
     fn stop_servers_that_are_down(&mut self) {
-        let mut crashes = Vec::new();
-        for server in self.calm.iter().flat_map(|calm| calm.down.iter()) {
-            let before = self.cluster.clone();
-            let crash = Action::Crash { server, keep: 0 };
-            self.cluster.perform(&self.setup.parameters, &crash).expect("any server can crash");
-            // A run that an earlier search has saved already has this step.
-            if self.cluster != before {
-                crashes.push(crash);
-            }
-        }
+        let down = self.calm.as_ref().map(|calm| calm.down).unwrap_or_default();
+        let crashes = crash_servers(&mut self.cluster, &self.setup.parameters, down);
         self.text = continued(&self.text, "These servers stay down.", &crashes);
     }
 
