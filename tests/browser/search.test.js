@@ -147,7 +147,7 @@ test("a search commits no write without a majority, and does not start without a
   await search(page, "write_done");
   await page.locator(".progress", { hasText: /\d\d random runs/ }).waitFor();
   await page.locator('[data-key="search"]').click();
-  await answer(page, /was interrupted.*lets the stopped n2 and n3 act/);
+  await answer(page, /was interrupted.*the links of n2 and n3 stay cut/);
   assert.deepEqual(await actionsOf(page), before);
 
   await stop(page, "n1");

@@ -104,9 +104,9 @@ function longerSearch({ goal, stopped, scenario }) {
     h("a", { download: START_FILE, href: url }).click();
     URL.revokeObjectURL(url);
   };
-  // Only a comment says that a server is stopped, and the command ignores comments.
+  // To the command, a stopped server is one whose links are all cut.
   const names = new Intl.ListFormat("en-GB").format(stopped);
   return h("p", {}, "To search longer from that step, ", h("button", { onclick: save }, `save ${START_FILE}`),
     " and run ", h("code", {}, `quorate show ${goal} --from ${START_FILE} --time-limit 10m`),
-    stopped.length > 0 && ` (it keeps the cuts, but lets the stopped ${names} act)`);
+    stopped.length > 0 && ` (there, the links of ${names} stay cut, but a stopped server can time out)`);
 }
