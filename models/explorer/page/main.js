@@ -233,8 +233,8 @@ class Page {
 }
 
 /** Describes a step for screen readers. */
-function spoken({ action, violated }, run) {
-  const { subject, event, detail } = describeAction(action ?? "start");
+function spoken({ action, change, violated }, run) {
+  const { subject, event, detail } = change ?? describeAction(action ?? "start");
   const names = violated.map(([name]) => name).join(", ");
   return `${subject} ${event} ${detail}. ${names ? `Violated: ${names}` : incompleteVerdict(run) ?? "All properties hold"}.`;
 }
