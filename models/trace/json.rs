@@ -93,11 +93,16 @@ impl<'a> Inner<'a> {
     /// Returns the term and the value.
     pub(crate) fn entry(&self) -> Result<Entry, Refusal> {
         let term = Term(self.term.number("term of an entry")?);
-        Ok(match &self.value {
-            Field::Absent | Field::Null => Entry::new(term, ""),
-            Field::Text(text) => Entry::new(term, text),
-            other => Entry::new(term, &other.to_string()),
-        })
+        Ok(Entry::new(term, &self.value_text()))
+    }
+
+    /// Returns the value as text, which is empty for a no-op.
+    pub(crate) fn value_text(&self) -> Cow<'_, str> {
+        match &self.value {
+            Field::Absent | Field::Null => Cow::Borrowed(""),
+            Field::Text(text) => Cow::Borrowed(text),
+            other => Cow::Owned(other.to_string()),
+        }
     }
 }
 

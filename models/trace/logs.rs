@@ -35,6 +35,13 @@ impl Entry {
             configuration: None,
         }
     }
+
+    /// Returns the beginning of the value, if the value has the form of an abridged one.
+    pub(crate) fn beginning(&self) -> Option<&str> {
+        let (start, hash) = self.value.split_at_checked(self.value.len().checked_sub(16)?)?;
+        let start = start.strip_suffix("...")?;
+        hash.bytes().all(|byte| byte.is_ascii_hexdigit()).then_some(start)
+    }
 }
 
 /// A log in [`Logs`]. Equal logs have equal values, and the default is the empty log.

@@ -8,7 +8,7 @@ mod lane;
 mod verdict;
 
 use crate::event::{Event, Line};
-use crate::frames::Recent;
+use crate::frames::{Keep, Kind, Recent};
 use crate::header::{Header, ids, place_of};
 use crate::ignored::Ignored;
 use crate::logs::Log;
@@ -35,6 +35,8 @@ const PROGRESS: u64 = 1 << 12;
 pub struct Options<'a> {
     /// Whether the report has frames.
     pub has_frames: bool,
+    /// The most steps that the frames show, 500 by default. Events that change nothing are no steps.
+    pub last: Option<usize>,
     /// Formulas that must hold after each event. They need one file, in the real order.
     pub properties: Properties,
     /// Receives the number of checked events from time to time.
@@ -123,7 +125,17 @@ impl<'a, 'b> Merge<'a, 'b> {
         let servers: Vec<Server> =
             rules::members(&header.configuration).iter().map(server).collect();
         let committed = protocol.logs.last_index(log);
-        let recent = options.has_frames.then(|| Recent::new(&servers, committed));
+        let recent = options.has_frames.then(|| {
+            // Each file that has a header is still at that line.
+            let text = lanes.iter().find(|lane| lane.end.is_none()).map(|lane| &*lane.source.text);
+            Recent::new(
+                &servers,
+                committed,
+                text.unwrap_or_default(),
+                options.last,
+                lanes.len() > 1,
+            )
+        });
         let monitor = (!options.properties.is_empty())
             .then(|| Monitor::new(options.properties.clone(), &header, &servers, &protocol));
         let report = Report { is_merged: lanes.len() > 1, ..Report::default() };
@@ -189,7 +201,7 @@ impl<'a, 'b> Merge<'a, 'b> {
             if let Err(refusal) = self.perform(lane) {
                 return self.lanes[lane].stop(refusal);
             }
-            self.remember(lane);
+            self.remember(lane, Keep::IfChanged);
             self.lanes[lane].current = None;
             self.passed += 1;
             if let Some(progress) = &mut self.options.progress
@@ -250,7 +262,7 @@ impl<'a, 'b> Merge<'a, 'b> {
         let Lane { source, current: Some(current), steps, .. } = &mut self.lanes[lane] else {
             return Ok(());
         };
-        let Current { server, is_restart, .. } = *current;
+        let Current { server, kind, .. } = *current;
         let line = source.line;
 
         let last = current.event.as_ref().and_then(Event::snapshot);
@@ -270,7 +282,7 @@ impl<'a, 'b> Merge<'a, 'b> {
         }
 
         let Some(monitor) = &mut self.monitor else { return Ok(()) };
-        monitor.check(&self.servers[place_of(server)], is_restart, &self.protocol)
+        monitor.check(&self.servers[place_of(server)], kind == Kind::Restart, &self.protocol)
     }
 
     fn note(&mut self, met: Met) {
@@ -288,13 +300,12 @@ impl<'a, 'b> Merge<'a, 'b> {
         self.protocol.logs.last_index(self.protocol.chosen().1)
     }
 
-    /// Makes a frame of the current line of a file.
-    fn remember(&mut self, lane: usize) {
-        let Some(mut recent) = self.recent.take() else { return };
-        if let Lane { source, current: Some(Current { server, label, .. }), .. } = &self.lanes[lane]
-        {
-            recent.push(source, label, &self.servers[place_of(*server)], self.committed());
-        }
-        self.recent = Some(recent);
+    /// Offers the current line of a file as a step of the page.
+    fn remember(&mut self, lane: usize, keep: Keep) {
+        let committed = self.committed();
+        let Some(recent) = &mut self.recent else { return };
+        let Lane { source, current: Some(current), .. } = &self.lanes[lane] else { return };
+        let server = &self.servers[place_of(current.server)];
+        recent.push(source, current.kind, keep, server, committed, &self.protocol.logs);
     }
 }

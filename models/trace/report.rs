@@ -42,8 +42,11 @@ pub struct Report {
     pub applies: u64,
     /// The initial voters and learners, and then the later servers.
     pub servers: Vec<ServerSummary>,
-    /// The last events as frames of the explorer, if [`Options`](crate::Options) asks for them.
+    /// The last steps as frames of the explorer, if [`Options`](crate::Options) asks for them.
     pub frames: Vec<Value>,
+    /// With frames, the number of steps, including those that are left out. A step is an event that
+    /// changes its server, or the one at which the audit has stopped.
+    pub steps: u64,
 }
 
 /// A line that breaks a rule.

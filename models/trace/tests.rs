@@ -283,24 +283,24 @@ fn servers_begin_with_the_initial_entries_and_learners_do_not_count() {
 }
 
 #[test]
-fn a_reason_has_the_true_indices_and_a_page_the_last_events() {
+fn a_reason_has_the_true_indices_and_a_page_the_last_steps() {
     let write = |last: u64| {
         format!("a leader 1 a {last} {last} 1z; a sync; b follower 1 a {last} {last} 1z; b sync; ")
     };
-    let writes: String = (2..100).map(write).collect();
-    let script = format!("{ELECTED}; {COMMITTED}; {writes} b follower 1 a 99 100 1z 1z; b sync");
+    let writes: String = (2..200).map(write).collect();
+    let script = format!("{ELECTED}; {COMMITTED}; {writes} b follower 1 a 199 200 1z 1z; b sync");
     let options = Options { has_frames: true, ..Options::default() };
     let report = check_with(&[file(HEADER, &script, None)], options).expect("a trace");
     let why = report.violation.expect("a violation").why;
-    assert!(why.ends_with("the leader of term 1 has no entry at index 102"), "{why}");
+    assert!(why.ends_with("the leader of term 1 has no entry at index 202"), "{why}");
     let [first, .., last] = &report.frames[..] else { panic!("no frames") };
-    assert_eq!((report.frames.len(), &first["servers"][0]["role"]), (201, &json!("leader")));
+    assert_eq!((report.frames.len(), &first["servers"][0]["role"]), (501, &json!("leader")));
     assert_eq!(last["violated"], json!([["replicate.leader_holds_last", why]]));
+    assert_eq!(first["change"]["event"], format!("{} steps are left out", report.steps - 500));
+    // The sync changes only the disk. The previous step has moved the end of the log.
+    let omitted = &report.frames[499]["servers"][1]["omitted"];
     let server = &last["servers"][1];
-    assert_eq!(
-        (&server["omitted"], server["disk"].as_array().map(Vec::len)),
-        (&json!(78), Some(24))
-    );
+    assert_eq!((omitted, server["disk"].as_array().map(Vec::len)), (&json!(186), Some(16)));
 }
 
 #[test]

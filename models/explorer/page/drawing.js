@@ -8,9 +8,6 @@ import { parseAction } from "quorate/notation";
 /** The distance between two lanes, as in the style sheet. */
 const LANE = 26;
 
-/** The height of a step in the list. */
-const ROW = 26;
-
 const laneX = (place) => (place + 0.75) * LANE;
 
 /**
@@ -58,8 +55,8 @@ export function drawHistory(run, middles, height) {
   const current = svg("g");
   const element = svg("svg", { class: "drawing", width, height, "aria-hidden": "true" },
     lanes(run.frames, middles), messages.map((message) => line(message)), marks, later, current);
-  const moveTo = (step) => {
-    later.setAttribute("y", middles[step] + ROW / 2);
+  const moveTo = (step, rowHeight) => {
+    later.setAttribute("y", middles[step] + rowHeight / 2);
     const touching = atStep.get(step) ?? [];
     const copy = marks[step]?.cloneNode();
     copy?.classList.add("current");
@@ -102,7 +99,8 @@ function lanes(frames, middles) {
 
 /** Draws an action on the lane of its server: a square for writes, a cross for crashes. */
 function mark(frame, places, y) {
-  const { verb, server, from, to } = parseAction(frame.action ?? "");
+  const { server, from, to, ...action } = parseAction(frame.action ?? "");
+  const verb = frame.change?.verb ?? action.verb;
   const place = places.get(frame.change?.subject ?? server ?? (verb === "drop" ? from : to));
   if (place === undefined || verb === "cut") return null;
   const x = laneX(place);

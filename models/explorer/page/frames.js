@@ -28,6 +28,7 @@ import { parseAction } from "quorate/notation";
  * @property {string | null} action
  * @property {string | null} [note] The comment before the action.
  * @property {{ subject: string, event: string, detail: string }} [change]
+ * @property {number} [left_out] In a trace, the number of missing steps for which the frame stands.
  * @property {string[]} did The effects of the action.
  * @property {Server[]} servers
  * @property {Configuration} configuration

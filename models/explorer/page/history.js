@@ -50,7 +50,7 @@ export class History {
     this.drawing?.element.remove();
     this.drawing = drawHistory(this.run, this.middles, this.list.offsetHeight);
     this.scroller.prepend(this.drawing.element);
-    this.drawing.moveTo(this.step);
+    this.drawing.moveTo(this.step, this.rows[this.step].offsetHeight);
   }
 
   /** Makes a step the current one. */
@@ -68,7 +68,7 @@ export class History {
     this.step = step;
     this.rows[step].setAttribute("aria-current", "step");
     this.rows[step].tabIndex = 0;
-    this.drawing.moveTo(step);
+    this.drawing.moveTo(step, this.rows[step].offsetHeight);
     this.scrollTo(this.middles[step]);
   }
 
@@ -95,6 +95,7 @@ function stepRow(run, frame, step) {
     tabindex: -1,
     title: frame.action,
   };
+  if (frame.values) attributes.class += frame.left_out ? " traced gap" : " traced";
   return h("button", attributes, spaced(
     h("span", { class: "number" }, step),
     subject && h("span", { class: "subject" }, subject),

@@ -1,6 +1,7 @@
 // The log of a server, with one cell for each index. The entries in a snapshot share one cell.
 
 import { h, spaced, termClass } from "quorate/elements";
+import { menu } from "quorate/menu";
 import { describeConfiguration, parseConfiguration } from "quorate/notation";
 
 /** The most entries of a log in the table. One column counts the earlier ones. */
@@ -29,7 +30,8 @@ export function earlierCell(server, first) {
   return h("td", { class: "earlier", title: count > 0 && title }, count > 0 && `+${count}`);
 }
 
-const isSame = (one, other) => one?.term === other?.term && one?.what === other?.what;
+const isSame = (one, other) =>
+  one?.term === other?.term && one?.what === other?.what && one?.value === other?.value;
 
 /**
  * Returns where a server holds its entry at a place: on its `disk`, only in `memory`, or `removed`
@@ -49,7 +51,8 @@ const DESCRIPTIONS = {
 };
 
 /** Returns a short name for the content of an entry, and a longer one. */
-function namesOf({ what }) {
+function namesOf({ what, value }, values) {
+  if (values) return [what, values[value].summary];
   const configuration = parseConfiguration(what);
   if (!configuration) return [what, what];
   const name = configuration.outgoing.length > 0 ? "joint" : "conf";
@@ -63,13 +66,16 @@ function replaced(term, [name, longName], columns = 1) {
   return h("div", attributes, `${term}:${name}`);
 }
 
-/** Returns the cells of a log at some places. `before` is the server in the previous step. */
-export function logCells(server, before, places) {
+/**
+ * Returns the cells of a log at some places. `before` is the server in the previous step. A trace
+ * has `values`, which are the contents of its entries.
+ */
+export function logCells(server, before, places, values) {
   const inSnapshot = places.filter((place) => place < server.snapshot.index);
   const others = places.slice(inSnapshot.length);
   return [
     inSnapshot.length > 0 && snapshotCell(server, before, inSnapshot),
-    others.map((place) => logCell(server, before, place)),
+    others.map((place) => logCell(server, before, place, values)),
   ];
 }
 
@@ -105,7 +111,7 @@ function snapshotCell(server, before, places) {
 }
 
 /** Returns the cell of an entry after the snapshot. */
-function logCell(server, before, place) {
+function logCell(server, before, place, values) {
   const stored = storage(server, place);
   if (!stored) return h("td", { class: "log" });
   const durable = server.disk[place];
@@ -117,11 +123,23 @@ function logCell(server, before, place) {
   if (isCommitted) classes.push("committed");
   if (isNew) classes.push("new");
   const facts = [DESCRIPTIONS[stored], isCommitted && "known to be committed"].filter(Boolean);
-  const [name, longName] = namesOf(entry);
+  const [name, longName] = namesOf(entry, values);
   const title = `Entry ${place + 1}: ${longName}, term ${entry.term}, ${facts.join(", ")}`;
   const isReplaced = server.log[place] && durable && !isSame(entry, durable);
-  return h("td", { class: "log" },
-    h("div", { class: classes.join(" "), title },
-      spaced(h("span", { class: "what" }, name), h("span", { class: "term" }, entry.term))),
-    isReplaced && replaced(durable.term, namesOf(durable)));
+  const attributes = { class: classes.join(" "), title };
+  const label = spaced(h("span", { class: "what" }, name), h("span", { class: "term" }, entry.term));
+  const box = values
+    ? menu(label, { ...attributes, "aria-label": title, "data-key": `entry ${server.id} ${place}` },
+      wholeEntry(`Entry ${place + 1}, term ${entry.term}`, facts, values[entry.value]))
+    : h("div", attributes, label);
+  return h("td", { class: "log" }, box, isReplaced && replaced(durable.term, namesOf(durable, values)));
+}
+
+/** Returns the panel that a click on an entry of a trace opens. */
+function wholeEntry(heading, facts, { members, text, whole }) {
+  return h("div", { class: "whole-entry" },
+    h("p", {}, h("b", {}, heading), `: ${facts.join(", ")}`),
+    members && h("p", {}, members),
+    text ? h("code", {}, text) : h("p", {}, "It has no value."),
+    !whole && h("p", {}, "The page has only this beginning of the value. The trace has the rest."));
 }

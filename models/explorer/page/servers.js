@@ -20,6 +20,8 @@ export function serversTable(run, step, perform) {
   const before = run.frames[step - 1];
   const places = visiblePlaces(run, step);
   const hasEarlier = hasEarlierEntries(run);
+  // A trace does not say which messages are in flight.
+  const isTrace = frame.values !== undefined;
   const rows = frame.servers.map((server, row) => {
     const previous = before?.servers[row];
     const lines = run.size.lines[row];
@@ -27,13 +29,14 @@ export function serversTable(run, step, perform) {
     return h("tr", { "data-key": server.id, tabindex: -1, style: `--lines: ${lines}` },
       serverCell(server, previous, frame, perform),
       hasEarlier && earlierCell(server, places[0]),
-      logCells(server, previous, places),
+      logCells(server, previous, places, frame.values),
       writesCell(server, lines, perform),
-      messagesCell(server, frame, lines, perform));
+      !isTrace && messagesCell(server, frame, lines, perform));
   });
   const indexes = places.map((place) => indexCell(place + 1, frame.committed.length));
+  const density = places.length > ROOMY_COLUMNS ? "servers dense" : "servers";
   const attributes = {
-    class: places.length > ROOMY_COLUMNS ? "servers dense" : "servers",
+    class: isTrace ? "servers traced" : density,
     style: `--columns: ${places.length + (hasEarlier ? 1 : 0)}`,
   };
   return h("table", attributes,
@@ -42,7 +45,7 @@ export function serversTable(run, step, perform) {
       hasEarlier && h("th", { scope: "col", class: "index", title: "Earlier entries" }, "…"),
       indexes,
       h("th", { scope: "col", class: "writes" }, "Pending writes"),
-      h("th", { scope: "col" }, "Messages in flight to the server"))),
+      !isTrace && h("th", { scope: "col" }, "Messages in flight to the server"))),
     h("tbody", {}, rows));
 }
 

@@ -1,6 +1,7 @@
 // What a step did, and whether the properties hold after it.
 
 import { h } from "quorate/elements";
+import { counted } from "quorate/notation";
 import { explanation, incompleteVerdict } from "quorate/own";
 
 /** Returns the title of a run. Its other paragraphs are folded unless `isOpen`. */
@@ -25,14 +26,21 @@ export function verdict(run, step, properties) {
   });
 }
 
+/** Describes a frame without an action: the start, or the steps that the page of a trace lacks. */
+function withoutAction(leftOut) {
+  if (!leftOut) return "The start of the run.";
+  return `The page leaves out ${counted(leftOut, "step")} here, and shows the state that follows. `
+    + "To see more, run the audit with a larger --last.";
+}
+
 /** Returns the effects of a step and the goals that it reached first. */
 export function effects(run, step, goals) {
-  const { action, did, reached } = run.frames[step];
+  const { action, did, reached, left_out: leftOut } = run.frames[step];
   const reading = (name) => goals.find((goal) => goal.name === name)?.reading ?? name;
   return h("section", { class: "effects" },
     h("h2", {}, `Step ${step}`),
-    h("p", {}, action ? h("code", {}, action) : "The start of the run."),
-    run.frames.length === 1 && h("p", {}, "Perform an action of a server, or open a story."),
+    h("p", {}, action && !leftOut ? h("code", {}, action) : withoutAction(leftOut)),
+    run.frames.length === 1 && !run.frames[0].values && h("p", {}, "Perform an action of a server, or open a story."),
     did.length > 0 && h("ul", {}, did.map((line) => h("li", {}, h("code", {}, line)))),
     reached.length > 0 && [
       h("h3", {}, "Reached for the first time in this run"),

@@ -1,7 +1,7 @@
 //! One file of a trace, and the progress in it.
 
 use crate::event::Event;
-use crate::frames::label;
+use crate::frames::Kind;
 use crate::integers::exact;
 use crate::memory;
 use crate::refusal::{Broken, Refusal};
@@ -19,8 +19,7 @@ pub(super) enum End {
 /// A line that has not passed yet.
 pub(super) struct Current {
     pub(super) server: ServerId,
-    pub(super) label: &'static str,
-    pub(super) is_restart: bool,
+    pub(super) kind: Kind,
     /// The event, until it is translated into steps.
     pub(super) event: Option<Event>,
     /// Whether its translation has failed, so the later states of its server are unknown.
@@ -29,8 +28,7 @@ pub(super) struct Current {
 
 impl Current {
     pub(super) fn new(server: ServerId, event: Event) -> Current {
-        let is_restart = matches!(event, Event::Restart(_));
-        Current { server, label: label(&event), is_restart, event: Some(event), is_lost: false }
+        Current { server, kind: Kind::of(&event), event: Some(event), is_lost: false }
     }
 }
 

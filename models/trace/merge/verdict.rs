@@ -4,6 +4,7 @@ use super::lane::Lane;
 use super::{Merge, Met, Refused};
 use crate::bootstrap;
 use crate::event::Event;
+use crate::frames::{Keep, Recent, frames};
 use crate::header::place_of;
 use crate::refusal::{Broken, Refusal};
 use crate::report::{Deviation, Finding, Report, ServerSummary};
@@ -108,7 +109,7 @@ impl Merge<'_, '_> {
     /// Describes the rule that the current line of a file breaks.
     fn explain(&mut self, lane: usize, mut broken: Broken, is_shown: bool) -> Option<Finding> {
         if is_shown {
-            self.remember(lane);
+            self.remember(lane, Keep::AsLast);
         }
         let Lane { source, current, steps, .. } = &self.lanes[lane];
         let current = current.as_ref()?;
@@ -199,9 +200,10 @@ impl Merge<'_, '_> {
     }
 
     fn finish(mut self) -> Report {
+        self.recent.iter_mut().for_each(Recent::release_all);
         let found = self.report.violation.as_ref();
         let logs = &self.protocol.logs;
-        let frames = self.recent.as_ref().map(|recent| recent.frames(&self.header, logs, found));
+        let frames = self.recent.as_ref().map(|recent| frames(recent, &self.header, logs, found));
         let mut warnings = self.header.ignored.warnings();
         warnings.append(&mut self.report.warnings);
         // A violation stands in spite of them, but they may explain it.
@@ -222,6 +224,7 @@ impl Merge<'_, '_> {
             leaders: self.protocol.leaders,
             committed: self.committed().0,
             frames: frames.unwrap_or_default(),
+            steps: self.recent.as_ref().map_or(0, |recent| recent.steps),
             unknown_fields: self.header.ignored.in_configurations.iter().cloned().collect(),
             ..mem::take(&mut self.report)
         }

@@ -25,9 +25,9 @@ pub(crate) struct AuditArguments {
     #[arg(value_name = "DIR", required_unless_present = "trace")]
     directories: Vec<PathBuf>,
     /// Check a trace in NDJSON instead: one file for all servers, or one for each
-    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["directories", "mermaid", "itf", "last"])]
+    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["directories", "mermaid", "itf"])]
     trace: Vec<PathBuf>,
-    /// Write the last events of the trace as a page of the explorer
+    /// Write the trace as a page of the explorer; --last limits its steps
     #[arg(long, value_name = "FILE", conflicts_with = "directories")]
     html: Option<PathBuf>,
     #[command(flatten)]
@@ -57,7 +57,8 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
     invariants::warn_of_unchecked(custom.unchecked());
     if !arguments.trace.is_empty() {
         let html = arguments.html.as_deref();
-        return audit_trace::run(&arguments.trace, custom, html, arguments.format);
+        let last = arguments.export.last();
+        return audit_trace::run(&arguments.trace, custom, html, last, arguments.format);
     }
     custom.note_refinement();
     arguments.export.check()?;

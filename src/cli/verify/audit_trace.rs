@@ -25,8 +25,14 @@ pub(crate) fn run(
     files: &[PathBuf],
     custom: &Properties,
     html: Option<&Path>,
+    last: Option<u64>,
     format: Format,
 ) -> Result<Exit, Failure> {
+    if last.is_some() && html.is_none() {
+        let expected = format!("expected --html with it; try {QUORATE} help audit");
+        return Err(Failure::usage(format_args!("--last: no page is written; {expected}")));
+    }
+
     let (begun, mut line) = (Instant::now(), ProgressLine::new());
     let mut progress = |events| {
         let elapsed = begun.elapsed();
@@ -34,6 +40,7 @@ pub(crate) fn run(
     };
     let mut options = Options::default();
     options.has_frames = html.is_some();
+    options.last = last.map(|last| usize::try_from(last).unwrap_or(usize::MAX));
     options.properties = custom.clone();
     options.progress = Some(&mut progress);
     let sources: Result<Vec<Source<'_>>, _> = files.iter().map(|file| Source::open(file)).collect();
@@ -159,15 +166,27 @@ fn text(report: &Report, custom: &Properties, html: Option<&Path>, elapsed: Dura
     out
 }
 
-/// Returns the explorer with the last events.
+/// Says how the steps of the page relate to the events of the trace.
+fn scope(report: &Report) -> String {
+    let left_out: u64 = report.frames.iter().filter_map(|frame| frame["left_out"].as_u64()).sum();
+    let mut steps = counted(report.steps, "step");
+    if left_out > 0 {
+        steps = format!("{} of {steps}", grouped(report.steps - left_out));
+    }
+    let order = if report.is_merged { ", in an order that the check has chosen" } else { "" };
+    format!(
+        "The page shows {steps}{order}. Events that change no server, such as heartbeats, are \
+         folded. A trace shows a crash only when the server restarts."
+    )
+}
+
+/// Returns the explorer with the last steps.
 fn page(report: &Report, custom: &Properties) -> String {
     let title = match &report.violation {
         Some(found) => format!("A trace violates {} in {}", found.rule, place(found)),
         None => headline(report, custom).0,
     };
-    let events = counted(report.frames.len() as u64 - 1, "event");
-    let order = if report.is_merged { ", in an order that the check has chosen" } else { "" };
-    let mut about = vec![title, format!("The page shows the last {events}{order}.")];
+    let mut about = vec![title, scope(report)];
     about.extend(report.violation.iter().map(|_| format!("Harm: {}.", harm(report))));
     about.extend(report.missing.iter().map(|missing| format!("Incomplete, because {missing}.")));
     about.extend(report.method().map(|method| format!("Checked: {method}")));

@@ -94,6 +94,11 @@ impl Export {
         documents.save(report.finding.as_ref().map(|found| &found.violation))
     }
 
+    /// Returns the value of `--last`.
+    pub(crate) const fn last(&self) -> Option<u64> {
+        self.last
+    }
+
     pub(crate) const fn is_wanted(&self) -> bool {
         self.mermaid.is_some() || self.itf.is_some()
     }
