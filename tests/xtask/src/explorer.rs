@@ -8,15 +8,24 @@ use crate::step::{Step, Work};
 pub(crate) const NODE_SCRIPT: &str = "cp tests/browser/*.js target/browser && \
                            CHROMIUM=$(command -v chromium) node $0";
 
-const ENVIRONMENT: &[(&str, &str)] =
-    &[("QUORATE", QUORATE), ("QUORATE_PAGE", "target/page/index.html")];
+const ENVIRONMENT: &[(&str, &str)] = &[
+    ("QUORATE", QUORATE),
+    ("QUORATE_THIN", "target/debug/quorate-thin"),
+    ("QUORATE_PAGE", "target/page/index.html"),
+];
+
+/// Builds what [`BUILD`] does, and `quorate-thin`. Cargo builds the program of a package for its tests.
+const BUILD_WITH_THIN: Line = Line {
+    words: &["cargo", "test", "--workspace", "--locked", "--no-run", "--test=guide", "--test=thin"],
+    environment: BUILD.environment,
+};
 
 /// Uses the explorer in a browser.
 pub(crate) const BROWSER: Step = Step {
     name: "browser",
     needs: &[CARGO, CHROMIUM, NODE, PLAYWRIGHT],
     work: Work::Lines(&[
-        BUILD,
+        BUILD_WITH_THIN,
         Line {
             words: &["sh", "-c", NODE_SCRIPT, "--test target/browser/*.test.js"],
             environment: ENVIRONMENT,
