@@ -53,7 +53,7 @@ fn each_reduction_can_be_switched_off() {
     let mut session = Session::new("check_without");
     let mut states = |options: &str| {
         let line = "check small --crashes 0 --commands 0 --sync at-once --threads 1 --format json";
-        let report = json(&session.run(&format!("{line}{options}")));
+        let report = json(&session.run(&format!("{line} --search dfs{options}")));
         assert_eq!(
             (&report["verdict"], &report["contradictions"]),
             (&"exhausted".into(), &Value::Array(Vec::new()))

@@ -62,7 +62,7 @@ impl Fields {
             Value::Number(_) => "number",
             Value::String(_) => "string",
             Value::Array(_) => "list",
-            Value::Object(_) if documented.is_some_and(|kind| kind == "map") => "map",
+            Value::Object(_) if documented.is_some_and(|kinds| kinds.starts_with("map")) => "map",
             Value::Object(_) => "object",
         };
         if let Some(kinds) = documented {
