@@ -2,10 +2,12 @@
 //!
 //! An obstacle is a fact about the run. It is no verdict: only an exhaustive search has one.
 
-use crate::random_runs::MAX_ACTIONS;
 use quorate_cluster::{Cluster, Setup};
 use quorate_core::ServerSet;
 use quorate_specification::Goal;
+
+/// The maximum number of actions in a random run.
+pub(crate) const MAX_ACTIONS: usize = 300;
 
 /// The goals that need the arrival of a message of Pre-Vote.
 const PRE_VOTE_GOALS: [&str; 4] = [

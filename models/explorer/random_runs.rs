@@ -1,5 +1,6 @@
 //! Searches for distant goals with random runs, and minimises the paths that it finds.
 
+use crate::obstacle::MAX_ACTIONS;
 use crate::search::Search;
 use quorate_cluster::{Action, ActionKind, Choices, Cluster};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,9 +23,6 @@ const WEIGHTS: [(ActionKind, u32); 9] = [
 /// The same for the requests of operators.
 const OPERATOR_WEIGHTS: [(ActionKind, u32); 2] =
     [(ActionKind::Change, 4), (ActionKind::Transfer, 1)];
-
-/// The maximum number of actions in a random run.
-pub(crate) const MAX_ACTIONS: usize = 300;
 
 /// The time in which the breadth-first search, or other random runs, may find a shorter path.
 const PATIENCE: Duration = Duration::from_secs(5);

@@ -26,6 +26,8 @@ pub struct Search {
     start: Cluster,
     target: Target,
     faults: Faults,
+    /// The crashes that lead from the end of the scenario to `start`.
+    crashes: Vec<Action>,
     /// The reason why the search is over before it begins.
     obstacle: Option<String>,
     /// Whether no action comes before the search, and all servers begin with empty disks.
@@ -72,9 +74,10 @@ impl Search {
 
         let calm = scenario.calm().cloned().unwrap_or_default();
         let down = stopped.iter().chain(calm.down.iter()).collect();
-        crash_servers(&mut start, &setup.parameters, down);
+        let crashes = crash_servers(&mut start, &setup.parameters, down);
         Ok(Search {
             faults: Faults { down, hung: calm.hung },
+            crashes,
             obstacle: obstacle(goal, &setup, &start, down),
             is_at_start: is_at_start && down.is_empty(),
             ..Search::new(setup, start, Target::Goal(goal), TIME_LIMIT)
@@ -88,6 +91,7 @@ impl Search {
             start,
             target,
             faults: Faults::default(),
+            crashes: Vec::new(),
             obstacle: None,
             is_at_start: false,
             begun: Instant::now(),
@@ -253,7 +257,8 @@ impl Search {
         // A search that finds its goal is over, so the result is read later.
         let is_over = self.is_over();
         if let Some(found) = self.found() {
-            let actions: Vec<String> = found.iter().map(Notation::to_notation).collect();
+            let actions = self.crashes.iter().chain(&found);
+            let actions: Vec<String> = actions.map(Notation::to_notation).collect();
             return json!({ "state": "found", "actions": actions });
         }
         json!({

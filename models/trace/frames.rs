@@ -12,6 +12,7 @@ pub(crate) use recent::{Keep, Kind, Recent};
 
 use crate::event::Role;
 use crate::header::{Header, place_of};
+use crate::integers;
 use crate::logs::{Entry, Log, Logs};
 use crate::report::Finding;
 use crate::server::{Server, Write};
@@ -165,7 +166,7 @@ impl<'a> Painter<'a> {
             (led, logs.last_index(server.memory.log))
         });
         let configuration =
-            self.configuration(newest.and_then(|server| server.configuration(logs)));
+            self.configuration_frame(newest.and_then(|server| server.configuration(logs)));
 
         let mut frame = json!({
             "action": null, "did": [], "left_out": 0, "configuration": configuration,
@@ -202,7 +203,7 @@ impl<'a> Painter<'a> {
             leader: None,
             votes: Vec::new(),
             pre_votes: Vec::new(),
-            configuration: self.configuration(server.configuration(logs)),
+            configuration: self.configuration_frame(server.configuration(logs)),
             successor: None,
             snapshot: SnapshotFrame::default(),
             log: Vec::new(),
@@ -217,7 +218,9 @@ impl<'a> Painter<'a> {
             can: Vec::new(),
             line: format!("durable term {}, applied {}", disk.term, server.applied),
         });
-        frame["omitted"] = omitted.0.into();
+        // After a truncation, one of the two logs can end before the entries that are shown.
+        frame["omitted"] = omitted.min(logs.last_index(memory.log)).0.into();
+        frame["disk_omitted"] = omitted.min(logs.last_index(disk.log)).0.into();
         frame["log"] = self.log(memory.log, omitted);
         frame["disk"] = self.log(disk.log, omitted);
 
@@ -258,7 +261,8 @@ impl<'a> Painter<'a> {
             None => values::label(&summary),
         };
         let (text, is_whole) = self.text(entry);
-        let members = entry.configuration.as_deref().map(|next| self.members(Some(*next)));
+        let text = integers::restored(text);
+        let members = entry.configuration.as_deref().map(|next| self.members_in_words(Some(*next)));
 
         let shown = json!({ "term": entry.term.0, "what": label, "value": self.values.len() });
         self.values.push(
@@ -283,14 +287,14 @@ impl<'a> Painter<'a> {
     /// Returns the content of an entry in one short line.
     fn summary(&self, entry: &Entry) -> String {
         match (entry.configuration.as_deref(), self.text(entry)) {
-            (Some(next), _) => self.members(Some(*next)),
+            (Some(next), _) => self.members_in_words(Some(*next)),
             (None, ("", _)) => "noop".to_owned(),
             (None, (text, true)) => values::summary(text),
             (None, (text, false)) => values::summary(&format!("{text}…")),
         }
     }
 
-    fn configuration(&self, known: Option<Configuration>) -> ConfigurationFrame {
+    fn configuration_frame(&self, known: Option<Configuration>) -> ConfigurationFrame {
         let (voters, outgoing, learners) = known.map(Into::into).unwrap_or_default();
         let names = |set: ServerSet| set.iter().map(|id| self.name(id).to_owned()).collect();
         ConfigurationFrame {
@@ -301,8 +305,8 @@ impl<'a> Painter<'a> {
     }
 
     /// Returns a configuration in words.
-    fn members(&self, known: Option<Configuration>) -> String {
-        let ConfigurationFrame { voters, outgoing, learners } = self.configuration(known);
+    fn members_in_words(&self, known: Option<Configuration>) -> String {
+        let ConfigurationFrame { voters, outgoing, learners } = self.configuration_frame(known);
         if voters.is_empty() {
             return "no voters".to_owned();
         }

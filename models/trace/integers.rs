@@ -6,6 +6,28 @@ use std::borrow::Cow;
 /// The number of digits from which an integer may exceed 64 bits.
 const LONG: usize = 19;
 
+/// The text around the digits of such an integer.
+const BEFORE: &str = r#"{"integer":""#;
+const AFTER: &str = r#""}"#;
+
+/// Undoes [`exact`], for a reader.
+pub(crate) fn restored(text: &str) -> String {
+    let mut parts = text.split(BEFORE);
+    let mut restored = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        match part.split_once(AFTER) {
+            Some((digits, rest)) if is_long_integer(digits) => restored.extend([digits, rest]),
+            _ => restored.extend([BEFORE, part]),
+        }
+    }
+    restored
+}
+
+fn is_long_integer(text: &str) -> bool {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    digits.len() >= LONG && digits.bytes().all(|byte| byte.is_ascii_digit())
+}
+
 /// Replaces each integer of a line that would be rounded by `{"integer":"DIGITS"}`.
 pub(crate) fn exact(line: &str) -> Cow<'_, str> {
     let bytes = line.as_bytes();
@@ -26,7 +48,7 @@ pub(crate) fn exact(line: &str) -> Cow<'_, str> {
                 at +=
                     bytes[at..].iter().take_while(|byte| b"0123456789+-.eE".contains(byte)).count();
                 if let Some(digits) = rounded_integer(&line[start..at]) {
-                    replaced.extend([&line[copied..start], r#"{"integer":""#, digits, "\"}"]);
+                    replaced.extend([&line[copied..start], BEFORE, digits, AFTER]);
                     copied = at;
                 }
             }
@@ -48,4 +70,11 @@ fn rounded_integer(number: &str) -> Option<&str> {
         || whole.parse::<i64>().is_ok()
         || serde_json::from_str::<f64>(number).is_ok_and(|float| float.to_string() == whole);
     (is_integer && !is_kept).then_some(whole)
+}
+
+#[test]
+fn a_reader_sees_the_integers_of_the_trace() {
+    let line = r#"[{"add":-123456789012345678901234567890},{"integer":"7"}]"#;
+    assert_ne!(exact(line), line);
+    assert_eq!(restored(&exact(line)), line);
 }

@@ -304,6 +304,19 @@ fn a_reason_has_the_true_indices_and_a_page_the_last_steps() {
 }
 
 #[test]
+fn a_page_omits_no_more_entries_than_a_truncated_log_has() {
+    let entries = "1z ".repeat(30);
+    let script = format!("{ELECTED}; a leader 1 a 0 2 {entries}; a sync; a follower 2 - 0 2 ");
+    let options = Options { has_frames: true, ..Options::default() };
+    let report = check_with(&[file(HEADER, script.trim_end(), None)], options).expect("a trace");
+
+    let last = |field: &str| {
+        report.frames.iter().rev().find_map(|frame| frame["servers"][0][field].as_u64())
+    };
+    assert_eq!((last("omitted"), last("disk_omitted")), (Some(2), Some(16)));
+}
+
+#[test]
 fn a_trace_that_is_cut_anywhere_is_incomplete() {
     let script = format!("{ELECTED}; {COMMITTED}; c follower 1 - 2 2@1; c sync").replace('x', "é");
     let whole = file(HEADER, &script, None);

@@ -4,12 +4,13 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { resolve } from "node:path";
 import { after, before } from "node:test";
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-export const QUORATE = process.env.QUORATE ?? `${ROOT}target/release/quorate`;
+export const QUORATE = resolve(process.env.QUORATE ?? `${ROOT}target/release/quorate`);
 
 /** Keeps Chromium from calling its maker. */
 const QUIET = ["quic", "background-networking", "component-update", "sync"];

@@ -109,6 +109,21 @@ test("a temporal formula counts as not checked in a run without a calm network",
   await verdict(page, /^INCOMPLETE.*Not checked: Led: a finite run/);
 });
 
+test("the temporal formula of a scenario stays out of other runs, which still replay", async () => {
+  const formula = String.raw`> Led == <>[](\E i \in Server : state[i] = Leader)`;
+  const calm = file("led.txt", "scenario version=3", "setting servers=1 network=faulty", "calm", formula, "end");
+  const page = await openPage((await explore(calm)).address);
+  await newRun(page, "3 servers");
+  await verdict(page, "properties hold");
+  assert.equal(quorate("replay", await save(page)).status, 0);
+});
+
+test("Save adds the expected violation to a story that the command names", async () => {
+  const { address } = await explore("leader_cut_off", "--invariant", file("a.tla", NO_LEADER));
+  const page = await openPage(address);
+  assert.match(readFileSync(await save(page), "utf8"), /^expect violated A$/m);
+});
+
 test("the page names the property of --property, although another fails with it", async () => {
   const formulas = file("ab.tla", NO_LEADER, NO_ENTRY);
   const { page, saved } = await counterexample("b", "check", "pair", "--invariant", formulas, "--property", "B");

@@ -136,7 +136,8 @@ test("a search keeps the servers down that a line `calm` names", async () => {
   await search(page, "leader_elected");
   await found(page);
   assert.equal(await roleOf(page, "n1"), "down");
-  assert.deepEqual((await actionsOf(page)).slice(1).filter((action) => /[ >]n1\b(?!>)/.test(action)), []);
+  const ofStopped = (await actionsOf(page)).slice(1).filter((action) => /[ >]n1\b(?!>)/.test(action));
+  assert.deepEqual(ofStopped, ["crash n1 keep=0"]);
 });
 
 test("a search commits no write without a majority, and does not start without a server", async () => {

@@ -221,8 +221,7 @@ class Page {
 
   save() {
     const { run } = this;
-    // The first run is saved as the command has given it, which is the file of `--save`.
-    const { text, last, expected } = run === this.firstRun ? { text: scenarioOf(run) } : toTest(run);
+    const { text, last, expected } = toTest(run);
     const url = URL.createObjectURL(new Blob([text], { type: "text/plain" }));
     h("a", { download: "run.txt", href: url }).click();
     URL.revokeObjectURL(url);

@@ -18,7 +18,7 @@ const aligned = (first, entries) => new Proxy(entries, {
 const withAlignedLogs = (server) => ({
   ...server,
   log: aligned(Math.max(server.snapshot.index, server.omitted ?? 0), server.log),
-  disk: aligned(Math.max(server.disk_snapshot.index, server.omitted ?? 0), server.disk),
+  disk: aligned(Math.max(server.disk_snapshot.index, server.disk_omitted ?? server.omitted ?? 0), server.disk),
 });
 
 /**

@@ -43,10 +43,10 @@ export function markStopped(frames) {
   let networkCuts = [];
   return frames.map((frame) => {
     const acting = actingServer(frame);
-    for (const id of stopped) {
-      if (id === acting || frame.note?.includes(`${id} starts again.`)) stopped.delete(id);
-    }
     const isCrash = frame.action?.startsWith("crash ");
+    for (const id of stopped) {
+      if ((id === acting && !isCrash) || frame.note?.includes(`${id} starts again.`)) stopped.delete(id);
+    }
     if (acting && isCrash && frame.note?.includes(`${acting} stops.`)) stopped.add(acting);
     // A counterexample to liveness names the servers that stay down.
     const down = /down=\{([^}]+)\}/.exec(calmLine(frame) ?? "");

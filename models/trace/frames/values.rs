@@ -8,7 +8,7 @@ use crate::integers::exact;
 use crate::json::Fields;
 use crate::logs::{Entry, Log, Logs};
 use quorate_core::Index;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use std::rc::Rc;
 
 /// The number of long values that a server keeps: enough for the ends of its memory and its disk.
@@ -20,6 +20,9 @@ const MAX_TEXT: usize = 64 << 10;
 /// The number of characters in a summary, and in a label.
 const SUMMARY: usize = 80;
 const LABEL: usize = 5;
+
+/// The fields that name a command, in an object that also has its arguments.
+const TAGS: [&str; 3] = ["op", "cmd", "type"];
 
 /// A value that the audit has abridged.
 pub(super) struct LongValue {
@@ -81,13 +84,22 @@ pub(super) fn summary(text: &str) -> String {
     };
     let (name, content) = unwrapped(&value);
     let content = match content {
-        Value::Object(fields) if !fields.is_empty() => {
-            let fields = fields.iter().map(|(name, value)| format!("{name}: {}", plain(value)));
-            fields.collect::<Vec<String>>().join(", ")
-        }
+        Value::Object(fields) if !fields.is_empty() => listed(fields),
         other => plain(other),
     };
     shortened(&name.map_or(content.clone(), |name| format!("{name} {content}")), SUMMARY)
+}
+
+/// Returns the fields of an object in words. One that names the command comes first.
+fn listed(fields: &Map<String, Value>) -> String {
+    let tag = TAGS.into_iter().find(|tag| fields.get(*tag).is_some_and(Value::is_string));
+    let arguments = fields.iter().filter(|(name, _)| Some(name.as_str()) != tag);
+    let arguments = arguments.map(|(name, value)| format!("{name}: {}", plain(value)));
+    let arguments = arguments.collect::<Vec<String>>().join(", ");
+    match tag {
+        Some(tag) => format!("{} {arguments}", plain(&fields[tag])).trim_end().to_owned(),
+        None => arguments,
+    }
 }
 
 /// Returns the label of a cell: a short value itself, or else the first word of its summary.
@@ -107,7 +119,7 @@ fn unwrapped(mut value: &Value) -> (Option<&str>, &Value) {
         && let Some((key, inner)) = fields.iter().next()
     {
         // A field like `"key":"x"` is the argument of the command that has been named.
-        if name.is_some() && !inner.is_object() {
+        if name.is_some() && !inner.is_object() && !key.starts_with(char::is_uppercase) {
             break;
         }
         name = Some(key.as_str());
@@ -136,7 +148,8 @@ fn any_value_has_a_summary_and_a_label() {
         (r#"{"Write":{"Put":{"key":"x","to":1}}}"#, "Put key: x, to: 1", "Put"),
         (r#"{"Delete":{"key":"x"}}"#, "Delete key: x", "Dele…"),
         (r#"{"add":5}"#, "add 5", "add 5"),
-        (r#"{"id":7,"op":"get"}"#, "id: 7, op: get", "id"),
+        (r#"{"id":7,"op":"get"}"#, "get id: 7", "get"),
+        (r#"{"Command":{"Set":["k","v"]}}"#, r#"Set ["k","v"]"#, "Set"),
         (r#"["set","x"]"#, r#"["set","x"]"#, "set"),
         ("{}", "{}", "{}"),
         ("[[[]]]", "[[[]]]", "[[[]…"),

@@ -130,8 +130,9 @@ impl Painter<'_> {
     }
 
     fn declaration(&self, before: &Server, after: &Server) -> Option<Phrase> {
-        (after.declared != before.declared)
-            .then(|| Phrase::new("changes its configuration").with(self.members(after.declared)))
+        (after.declared != before.declared).then(|| {
+            Phrase::new("changes its configuration").with(self.members_in_words(after.declared))
+        })
     }
 
     fn restart(&self, before: &Server, after: &Server) -> Vec<Phrase> {

@@ -185,6 +185,10 @@ fn user_properties(
         return Ok(UserProperties::Override(invariants.load()?));
     }
     let scenario = Scenario::parse(text).map_err(|error| invalid(name, &error))?;
+    // A temporal formula is about the calm of this scenario. No other run could decide it.
+    if scenario.properties().must_be_safety().is_err() {
+        return Ok(UserProperties::default());
+    }
     Ok(UserProperties::Fallback(scenario.properties().clone()))
 }
 
