@@ -1,4 +1,4 @@
-(** A model of [Sessions::apply] in [src/peers/sessions.rs]: the client sessions of [Ongaro14 §6.3].
+(** A model of [Sessions::apply] in [src/replica/peers/sessions.rs]: the client sessions of [Ongaro14 §6.3].
 
     The model is tested against the code, and not proved equal to it. [SessionRuns.v] is printed from
     runs of the code, and compiles only if the model gives the same replies.

@@ -297,7 +297,7 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
     [
         "split_at_the_wrong_index",
         "transport.halves",
-        "../peers/rewrite.rs",
+        "../replica/peers/rewrite.rs",
         "part(middle, second,",
         "part(*previous, second,",
         "",
@@ -305,7 +305,7 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
     [
         "commit_the_first_half",
         "transport.halves",
-        "../peers/rewrite.rs",
+        "../replica/peers/rewrite.rs",
         "(*commit_index).min(middle.index)",
         "middle.index",
         "",
@@ -313,7 +313,7 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
     [
         "commit_in_a_bare_heartbeat",
         "transport.bare_heartbeat",
-        "../peers/rewrite.rs",
+        "../replica/peers/rewrite.rs",
         "Index::ZERO",
         "Index(1)",
         "",
@@ -329,7 +329,7 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
     [
         "invent_a_round_in_a_bare_heartbeat",
         "transport.bare_heartbeat",
-        "../peers/rewrite.rs",
+        "../replica/peers/rewrite.rs",
         "Vec::new(), commit_index, round",
         "$0: round.next()",
         "",

@@ -21,7 +21,7 @@
 //! | `#[proves("Log::get, Log::after")]` | on a step: its goals are the contracts of these public functions. See [`interface`] |
 //! | `#[replaces("Log::replace_after")]` | on a function: it is called instead. On a type alias: `any` makes this type instead, and `T::open` and `T::seal` convert |
 //! | `#[looping("Step::replicate_to")]` | returns the `Loop` for each loop of this function. `local("name")` returns a variable of it |
-//! | `#![reads("../peers/rewrite.rs")]` | the executor reads this file, which uses the core, like a file of the core |
+//! | `#![reads("../replica/peers/rewrite.rs")]` | the executor reads this file, which uses the core, like a file of the core |
 //! | `#[parameter_of("LogParts")]` | on a public constant: the value of the const parameter with its name |
 //! | `#[splits]` | the function splits the path, although it has no `&mut` parameter |
 //!

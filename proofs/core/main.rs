@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 const STACK_BYTES: usize = 256 << 20;
 
 /// The name that the harness has for the file of `--transport`.
-const TRANSPORT: &str = "../peers/rewrite.rs";
+const TRANSPORT: &str = "../replica/peers/rewrite.rs";
 
 /// Proves that the source of the core refines proofs/replication.epr and proofs/clients.epr.
 ///
@@ -43,7 +43,7 @@ struct Arguments {
     #[arg(long, value_name = "FOLDER", default_value = "src/core")]
     core: PathBuf,
     /// The file in which the transport makes messages
-    #[arg(long, value_name = "FILE", default_value = "src/peers/rewrite.rs")]
+    #[arg(long, value_name = "FILE", default_value = "src/replica/peers/rewrite.rs")]
     transport: PathBuf,
     /// The folder with the text of the proof
     #[arg(long, value_name = "FOLDER", default_value = "proofs/core/harness")]

@@ -28,7 +28,7 @@ const TABLE: [Layers; 3] = [
         remedy: "move the item to shell, or pass it in from src/cli/mod.rs",
     },
     Layers {
-        folder: "src/runtime/",
+        folder: "src/replica/runtime/",
         order: &[
             "sync",
             "interface",
@@ -53,7 +53,7 @@ const TABLE: [Layers; 3] = [
         remedy: "pass the value in",
     },
     Layers {
-        folder: "models/server_simulation/",
+        folder: "models/server/simulation/",
         order: &["plan", "world", "faults", "workload", "checks", "run"],
         forbidden: &[],
         is_complete: false,
@@ -118,13 +118,13 @@ fn stray_files_and_imports_in_the_wrong_direction_are_found() {
         "src/cli/shell/mod",
         "src/cli/verify/mod",
         "src/cli/operate/mod",
-        "src/runtime/lib",
-        "src/runtime/sync",
-        "src/runtime/policy",
-        "src/runtime/driver",
-        "models/server_simulation/lib",
-        "models/server_simulation/world",
-        "models/server_simulation/checks",
+        "src/replica/runtime/lib",
+        "src/replica/runtime/sync",
+        "src/replica/runtime/policy",
+        "src/replica/runtime/driver",
+        "models/server/simulation/lib",
+        "models/server/simulation/world",
+        "models/server/simulation/checks",
     ];
     for (name, text, expected) in [
         ("src/cli/operate/a", "use crate::cli::{shell::A, verify::B};", 0),
@@ -133,15 +133,15 @@ fn stray_files_and_imports_in_the_wrong_direction_are_found() {
         ("src/cli/shell/a", "use crate::cli::{verify::A, operate::B};", 2),
         ("src/cli/shell/tests", "use crate::cli::verify::A;", 1),
         ("src/cli/a", "", 1),
-        ("src/runtime/driver/a", "use crate::{policy::A, sync::B};", 0),
-        ("src/runtime/policy/a", "use crate::driver::A;", 1),
-        ("src/runtime/policy/a", "use crate::sync::A;", 1),
-        ("src/runtime/policy/tests", "use crate::driver::A;", 0),
-        ("src/runtime/tests/a", "", 0),
-        ("src/runtime/a", "", 1),
-        ("models/server_simulation/checks/a", "use crate::world::World;", 0),
-        ("models/server_simulation/world/a", "use crate::checks::Checks;", 1),
-        ("models/server_simulation/a", "", 0),
+        ("src/replica/runtime/driver/a", "use crate::{policy::A, sync::B};", 0),
+        ("src/replica/runtime/policy/a", "use crate::driver::A;", 1),
+        ("src/replica/runtime/policy/a", "use crate::sync::A;", 1),
+        ("src/replica/runtime/policy/tests", "use crate::driver::A;", 0),
+        ("src/replica/runtime/tests/a", "", 0),
+        ("src/replica/runtime/a", "", 1),
+        ("models/server/simulation/checks/a", "use crate::world::World;", 0),
+        ("models/server/simulation/world/a", "use crate::checks::Checks;", 1),
+        ("models/server/simulation/a", "", 0),
     ] {
         let mut files = Vec::from(roots.map(|root| File::new(&format!("{root}.rs"), "")));
         files.push(File::new(&format!("{name}.rs"), text));

@@ -3,7 +3,7 @@
 use crate::source::{File, find_word, line_of, without_test_modules};
 
 /// The start of the paths of the module `checks`.
-const CHECKS: &str = "models/server_simulation/checks";
+const CHECKS: &str = "models/server/simulation/checks";
 
 /// Code with which a check could change a run.
 const ACTIONS: [&str; 7] = [
@@ -36,7 +36,7 @@ fn checks_that_act_are_found() {
         ("checks/a", "fn f(world: &mut World) { world.random.bool(); }", 2),
         ("world/a", "fn f(world: &mut World) {}", 0),
     ] {
-        let files = [File::new(&format!("models/server_simulation/{name}.rs"), text)];
+        let files = [File::new(&format!("models/server/simulation/{name}.rs"), text)];
         assert_eq!(check(&files).len(), expected, "{name}: {text}");
     }
 }

@@ -7,11 +7,10 @@
 use crate::source::{File, find_word, line_of, read_file};
 
 /// The crates of a server.
-const FOLDERS: [&str; 5] = [RUNTIME, "src/peers/", "src/replica/", "src/server/", "src/wal/"];
-const RUNTIME: &str = "src/runtime/";
+const FOLDERS: [&str; 2] = ["src/replica/", "src/server/"];
 
 /// The only file that may name `std::thread`, the locks and atomics of `std::sync`, and loom.
-const SYNC: &str = "src/runtime/sync.rs";
+const SYNC: &str = "src/replica/runtime/sync.rs";
 
 /// The only imports from `std::sync` that are allowed elsewhere, because they never block.
 const HARMLESS: [&str; 3] = ["Arc", "Weak", "{Arc, Weak}"];
@@ -19,7 +18,7 @@ const HARMLESS: [&str; 3] = ["Arc", "Weak", "{Arc, Weak}"];
 /// The words of a wait that a file builds itself.
 const HAND_MADE: [&str; 3] = ["Condvar", "atomic", "park"];
 
-/// Begins the line in which such a file names its test in `src/runtime/tests/threads`.
+/// Begins the line in which such a file names its test in `src/replica/runtime/tests/threads`.
 const LOOM_TEST: &str = "//! Loom test: `";
 
 /// Checks a file of a server.
@@ -69,7 +68,7 @@ fn is_harmless(path: &str, rest: &str) -> bool {
 fn names_loom_test(text: &str) -> bool {
     let named = text.lines().find_map(|line| line.strip_prefix(LOOM_TEST)?.split('`').next());
     let Some((module, test)) = named.and_then(|name| name.split_once("::")) else { return false };
-    let source = |name: &str| read_file(&format!("src/runtime/tests/threads/{name}.rs"));
+    let source = |name: &str| read_file(&format!("src/replica/runtime/tests/threads/{name}.rs"));
 
     let tests = source(module);
     let function = format!("fn {test}()");
@@ -130,9 +129,9 @@ fn threads_and_locks_that_loom_does_not_see_are_found() {
             assert!(found(&format!("{folder}lib.rs"), bad) > 0, "{folder}: {bad}");
         }
         assert_eq!(found(SYNC, bad), 0, "{bad}");
-        assert_eq!(found("src/runtime/tests/cluster.rs", bad), 0, "{bad}");
+        assert_eq!(found("src/replica/runtime/tests/cluster.rs", bad), 0, "{bad}");
         assert_eq!(found("src/core/step.rs", bad), 0, "{bad}");
     }
     let good = "use crate::sync::Mutex;\nuse std::sync::Arc;\nuse std::sync::Weak;\n// std::thread\nfn f(thread: u8) {}";
-    assert_eq!(found("src/runtime/driver.rs", good), 0);
+    assert_eq!(found("src/replica/runtime/driver.rs", good), 0);
 }

@@ -235,7 +235,7 @@ fn keeps_carried_reply(mut data: &[u8]) -> bool {
 
 /// Returns the version of the data in a snapshot: 5 with the reply to a carried read, 4 with a limit
 /// of kept replies, or else the byte after the keys, or 1 without one.
-/// `src/wal/FORMAT.md` has the layout.
+/// `src/replica/wal/FORMAT.md` has the layout.
 fn data_version(file: PathBuf) -> u64 {
     fn take_number(rest: &mut &[u8]) -> usize {
         let mut bytes = [0; 8];

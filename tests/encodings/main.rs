@@ -3,10 +3,10 @@
 //! The encoding of recordings is private, so `models/audit/recording/tests.rs` tests it.
 
 #[allow(dead_code, unreachable_pub, reason = "the tests only encode and decode")]
-#[path = "../../src/peers/message.rs"]
+#[path = "../../src/replica/peers/message.rs"]
 mod message;
 #[allow(dead_code, reason = "the module `message` needs it")]
-#[path = "../../src/peers/rewrite.rs"]
+#[path = "../../src/replica/peers/rewrite.rs"]
 mod rewrite;
 mod values;
 

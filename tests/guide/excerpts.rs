@@ -15,7 +15,7 @@ fn code<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
 #[test]
 fn excerpts_are_in_their_sources() {
     let mut pages = Page::all();
-    let readme = "src/peers/README.md";
+    let readme = "src/replica/peers/README.md";
     pages.push(Page { name: readme.into(), text: read(readme) });
 
     let (mut count, mut complaints) = (0, Vec::new());

@@ -7,8 +7,8 @@ use crate::assert_same;
 use crate::page::{Page, code};
 
 const RULES: &str = include_str!("../../src/guide/alerts.yml");
-const FAULTS: &str = include_str!("../alerts/faults.yml");
-const HEALTHY: &str = include_str!("../alerts/healthy.yml");
+const FAULTS: &str = include_str!("../server/alerts/faults.yml");
+const HEALTHY: &str = include_str!("../server/alerts/healthy.yml");
 const PAGE: Page = Page(include_str!("../../src/guide/alerts.md"));
 const METRICS: Page = Page(include_str!("../../src/guide/reference_metrics.md"));
 
@@ -84,11 +84,11 @@ fn undocumented_series_are_found() {
 fn each_alert_is_documented_and_fires_in_a_test() {
     let alerts = between(RULES, "- alert: ", '\n');
     assert_same("alerts.md", PAGE.names("alert"), alerts.clone());
-    assert_same("tests/alerts/faults.yml", between(FAULTS, "{alertname=\"", '"'), alerts);
+    assert_same("tests/server/alerts/faults.yml", between(FAULTS, "{alertname=\"", '"'), alerts);
 }
 
 #[test]
 fn healthy_clusters_have_each_series_of_the_rules() {
     let names = |text: &'static str| selectors(text).into_iter().map(|(name, _)| name);
-    assert_same("tests/alerts/healthy.yml", names(HEALTHY), names(RULES));
+    assert_same("tests/server/alerts/healthy.yml", names(HEALTHY), names(RULES));
 }

@@ -144,7 +144,7 @@ fn exit_codes_are_complete() {
 
 #[test]
 fn verdicts_are_those_of_the_source() {
-    let source = [source::files("src/cli"), source::files("src/wal")].concat().concat();
+    let source = [source::files("src/cli"), source::files("src/replica/wal")].concat().concat();
     let verdicts = PAGE.names("verdict");
     for verdict in &verdicts {
         assert!(source.contains(&format!("\"{verdict}")), "no report begins with {verdict}");

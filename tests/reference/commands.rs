@@ -97,7 +97,7 @@ fn commands_have_their_names_and_arities() {
 #[test]
 fn error_prefixes_are_those_of_the_source() {
     let paths = [
-        "src/kv",
+        "src/server/kv",
         "src/server/clients",
         "src/server/error_texts.rs",
         "src/server/operator.rs",

@@ -12,9 +12,9 @@ use std::path::Path;
 const PAGE: Page = Page(include_str!("../../src/guide/reference_formats.md"));
 
 // The layouts that are specified beside their code.
-const WAL: Page = Page(include_str!("../../src/wal/FORMAT.md"));
+const WAL: Page = Page(include_str!("../../src/replica/wal/FORMAT.md"));
 const SEARCH: Page = Page(include_str!("../../models/search/README.md"));
-const PEERS: Page = Page(include_str!("../../src/peers/README.md"));
+const PEERS: Page = Page(include_str!("../../src/replica/peers/README.md"));
 
 fn read(path: impl AsRef<Path>) -> Vec<u8> {
     let path = path.as_ref();

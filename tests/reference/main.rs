@@ -1,8 +1,8 @@
 //! Compares the tables of the reference, `src/guide/reference_*.md`, with the code.
 //!
 //! Each module tests one page, in both directions: nothing is missing, and nothing is invented.
-//! That includes the tables beside the code to which a page links, such as `src/wal/FORMAT.md`.
-//! The metrics are compared in `tests/cluster/observe.rs`, which parses OpenMetrics.
+//! That includes the tables beside the code to which a page links, such as `src/replica/wal/FORMAT.md`.
+//! The metrics are compared in `tests/server/cluster/observe.rs`, which parses OpenMetrics.
 
 #![cfg(feature = "servers")]
 

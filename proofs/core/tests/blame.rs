@@ -37,7 +37,8 @@ fn a_failure_points_at_the_edit() {
         std::fs::write(core.join("commit.rs"), text.replace(old, new)).unwrap();
         let mut proof = Command::new(env!("CARGO_BIN_EXE_quorate-core-proof"));
         proof.args(["--first", "tail.apply_committed", "--harness"]).arg(path("harness"));
-        let output = run(&root, proof.arg("--transport").arg(path("../../src/peers/rewrite.rs")));
+        let output =
+            run(&root, proof.arg("--transport").arg(path("../../src/replica/peers/rewrite.rs")));
         assert!(expected.iter().all(|text| output.contains(text)), "{expected:?} in {output}");
         assert!(!output.contains("state.rs"), "a getter in {output}");
     }

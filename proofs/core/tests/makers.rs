@@ -138,7 +138,7 @@ fn the_server_makes_messages_only_where_the_proof_reads_it() {
         }
     }
     let (proved, others): (Vec<_>, _) = found.iter().partition(|x| x.contains("peers/rewrite.rs"));
-    let remedy = "make messages in src/peers/rewrite.rs, and use none of";
+    let remedy = "make messages in src/replica/peers/rewrite.rs, and use none of";
     assert!(!proved.is_empty() && others.is_empty(), "{others:#?}: {remedy} {}", scope::EXCLUDED);
 }
 

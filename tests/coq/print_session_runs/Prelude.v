@@ -1,4 +1,4 @@
-(** The beginning of [SessionRuns.v]. Each goal after it is a run of [src/peers/sessions.rs], and says that
+(** The beginning of [SessionRuns.v]. Each goal after it is a run of [src/replica/peers/sessions.rs], and says that
     [Sessions.v] gives the same replies. Numbers are binary, because Coq reads them faster. *)
 
 From Coq Require Import List NArith.

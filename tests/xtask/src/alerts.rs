@@ -12,7 +12,7 @@ pub(crate) const STEP: Step = Step {
     needs: &[PROMTOOL],
     work: Work::Lines(&[
         line(&["sh", "-c", RUN, "sh", "check", "rules", "--lint-fatal", "src/guide/alerts.yml"]),
-        line(&["sh", "-c", RUN, "sh", "test", "rules", "tests/alerts/faults.yml"]),
-        line(&["sh", "-c", RUN, "sh", "test", "rules", "tests/alerts/healthy.yml"]),
+        line(&["sh", "-c", RUN, "sh", "test", "rules", "tests/server/alerts/faults.yml"]),
+        line(&["sh", "-c", RUN, "sh", "test", "rules", "tests/server/alerts/healthy.yml"]),
     ]),
 };

@@ -1,4 +1,4 @@
-//! `cargo xtask torture`: runs the fault injection of `tests/cluster` for any time and with any
+//! `cargo xtask torture`: runs the fault injection of `tests/server/cluster` for any time and with any
 //! seed. The commands for upgrades and endurance run related tests in the same way.
 //!
 //! If this process may mount a small file system, the disk of one server also becomes full.

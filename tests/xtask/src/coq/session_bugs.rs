@@ -17,7 +17,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-const PEERS: &str = "src/peers";
+const PEERS: &str = "src/replica/peers";
 const PRINTER: &str = "tests/coq/print_session_runs/main.rs";
 
 /// The root of a crate with only the sessions, and the modules that they import.

@@ -9,14 +9,18 @@ use crate::test_targets::INSTRUMENTED_FOLDER;
 use crate::workspace_root;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The packages of the report, and their folders.
-const CRATES: [(&str, &str); 5] = [
-    ("quorate-runtime", "src/runtime/"),
-    ("quorate-wal", "src/wal/"),
-    ("quorate-peers", "src/peers/"),
-    ("quorate-replica", "src/replica/"),
-    ("quorate-server", "src/server/"),
+/// The packages of the report.
+const PACKAGES: [&str; 6] = [
+    "quorate-runtime",
+    "quorate-wal",
+    "quorate-peers",
+    "quorate-replica",
+    "quorate-kv",
+    "quorate-server",
 ];
+
+/// The folders that contain them.
+const FOLDERS: [&str; 2] = ["src/replica/", "src/server/"];
 
 /// What no run can show.
 const BLIND_SPOTS: [&str; 3] = [
@@ -36,18 +40,17 @@ struct Function {
 /// Prints and saves the report. Fails only if it cannot be made.
 pub(super) fn report() -> Result<(), String> {
     let profiles = Profiles::empty("functions")?;
-    let runs = server_runs::run(&CRATES.map(|(package, _)| package), &profiles)?;
+    let runs = server_runs::run(&PACKAGES, &profiles)?;
 
     let merged = profiles.merge()?;
-    let folders = CRATES.map(|(_, folder)| folder);
     let programs = Vec::from_iter(runs.programs.iter().map(|program| program.path.as_path()));
-    let lcov = merged.lcov(&programs, &folders)?;
+    let lcov = merged.lcov(&programs, &FOLDERS)?;
     let symbols = merged.entered_symbols()?;
     let entered: BTreeSet<&str> = symbols.lines().collect();
 
     let mut lines = Vec::new();
     let mut counts = Vec::new();
-    for folder in folders {
+    for folder in FOLDERS {
         let functions = functions_in(folder, &lcov, &entered, source::read)?;
         let total = functions.len();
         let missed = Vec::from_iter(functions.iter().filter(|function| !function.is_entered));
@@ -107,12 +110,15 @@ fn functions_in(
 #[test]
 fn instances_are_merged_and_closures_and_tests_are_left_out() {
     let text = "fn generic<T>() {\n    run(|| ());\n}\nfn unused() {}\n";
-    let lcov = "SF:/x/src/wal/a.rs\nFN:1,of_u8\nFN:1,of_u16\nFN:2,closure\nFN:4,unused\n\
-                end_of_record\nSF:/x/src/wal/tests/b.rs\nFN:1,helper\nend_of_record\n\
-                SF:/x/src/peers/c.rs\nFN:1,other\nend_of_record\n";
+    let lcov = "SF:/x/src/replica/wal/a.rs\nFN:1,of_u8\nFN:1,of_u16\nFN:2,closure\nFN:4,unused\n\
+                end_of_record\nSF:/x/src/replica/wal/tests/b.rs\nFN:1,helper\nend_of_record\n\
+                SF:/x/src/replica/peers/c.rs\nFN:1,other\nend_of_record\n";
     let entered = BTreeSet::from(["of_u8"]);
-    let functions = functions_in("src/wal/", lcov, &entered, |_| Ok(text.into())).unwrap();
+    let functions = functions_in("src/replica/wal/", lcov, &entered, |_| Ok(text.into())).unwrap();
 
     let found = functions.iter().map(|function| (function.location.as_str(), function.is_entered));
-    assert_eq!(Vec::from_iter(found), [("src/wal/a.rs:1", true), ("src/wal/a.rs:4", false)]);
+    assert_eq!(
+        Vec::from_iter(found),
+        [("src/replica/wal/a.rs:1", true), ("src/replica/wal/a.rs:4", false)]
+    );
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// The sources that the proof reads when it runs.
-const INPUTS: [&str; 3] = ["src/core", "src/peers/rewrite.rs", "proofs/core/harness"];
+const INPUTS: [&str; 3] = ["src/core", "src/replica/peers/rewrite.rs", "proofs/core/harness"];
 
 /// Words in the name of a mutant, and the beginnings of the steps that probably fail for it. They
 /// only save time: a mutant that passes them gets the whole proof.

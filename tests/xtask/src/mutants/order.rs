@@ -24,9 +24,9 @@ fn build_of(check: &[String]) -> &[String] {
 #[test]
 fn patches_with_one_build_and_one_crate_are_neighbours() {
     let patches = [
-        ("a", "test wal one", "src/wal/log.rs"),
+        ("a", "test wal one", "src/replica/wal/log.rs"),
         ("b", "simulate-servers --servers 3", "src/server/clients.rs"),
-        ("c", "test peers one", "src/wal/log.rs"),
+        ("c", "test peers one", "src/replica/wal/log.rs"),
         ("d", "simulate-servers --servers 5", "src/core/log.rs"),
         ("e", "test wal two", "src/core/log.rs"),
         ("f", "simulate-servers", "src/server/memory.rs"),
