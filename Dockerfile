@@ -1,4 +1,4 @@
-# The image of the command `quorate`. src/guide/run_with_docker.md describes its use.
+# The image of the command `quorate`. src/guide/server/run_with_docker.md describes its use.
 
 FROM rust:1.95-bookworm AS build
 WORKDIR /quorate

@@ -1,4 +1,4 @@
-# Adds TLS and users to compose.yaml. See "Protect the containers" in src/guide/run_with_docker.md.
+# Adds TLS and users to compose.yaml. See "Protect the containers" in src/guide/server/run_with_docker.md.
 #
 # The commands differ from those in compose.yaml only by --credentials. A variable would be shorter,
 # but then a lost or earlier .env would switch the protection off.

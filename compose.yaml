@@ -1,5 +1,5 @@
 # Three servers on one machine, without TLS or a login: only this machine reaches their ports.
-# src/guide/run_with_docker.md shows how to start, protect, back up, upgrade, repair and restore them.
+# src/guide/server/run_with_docker.md shows how to start, protect, back up, upgrade, repair and restore them.
 # The variables come from the file .env. Keep that file: it says which volumes hold the data.
 
 x-server: &server

@@ -13,7 +13,7 @@
 //! 1. `exchange`: one connection.
 //! 2. `request`, `response`: what it reads and writes.
 //! 3. `pages`: the content.
-//! 4. `metrics`: the OpenMetrics format. `src/guide/reference_metrics.md` lists all metrics.
+//! 4. `metrics`: the OpenMetrics format. `src/guide/server/reference_metrics.md` lists all metrics.
 //!    `format`: the conversion to the Prometheus text format.
 
 mod exchange;

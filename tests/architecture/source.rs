@@ -104,7 +104,8 @@ fn root() -> PathBuf {
     now.map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")), PathBuf::from)
 }
 
-/// Returns the paths of all files, except build output, npm packages and hidden files.
+/// Returns the paths of all files, except build output, npm packages, and hidden files other than
+/// those for GitHub.
 pub(crate) fn all_paths() -> Vec<String> {
     let mut paths = Vec::new();
     let mut folders = vec![PathBuf::new()];
@@ -113,7 +114,8 @@ pub(crate) fn all_paths() -> Vec<String> {
         let entries = fs::read_dir(&full).unwrap_or_else(|e| panic!("{}: {e}", full.display()));
         for entry in entries.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            if name.starts_with('.') || name == "target" || name == "node_modules" {
+            let is_hidden = name.starts_with('.') && name != ".github";
+            if is_hidden || name == "target" || name == "node_modules" {
                 continue;
             }
             let path = folder.join(&name);

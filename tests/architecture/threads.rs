@@ -8,6 +8,7 @@ use crate::source::{File, find_word, line_of, read_file};
 
 /// The crates of a server.
 const FOLDERS: [&str; 2] = ["src/replica/", "src/server/"];
+const RUNTIME: &str = "src/replica/runtime/";
 
 /// The only file that may name `std::thread`, the locks and atomics of `std::sync`, and loom.
 const SYNC: &str = "src/replica/runtime/sync.rs";

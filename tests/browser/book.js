@@ -12,7 +12,9 @@ const REPOSITORY = `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}/blob/${GITHUB_SHA}
 
 test("each page is in the book, and each link leads to a file and its section", async () => {
   const page = await openPage(`${BOOK}index.html`, { ready: "main" });
-  const sources = readdirSync(new URL(`${ROOT}src/guide`)).filter((name) => name.endsWith(".md"));
+  const sources = ["src/guide", "src/guide/server"]
+    .flatMap((folder) => readdirSync(new URL(ROOT + folder)))
+    .filter((name) => name.endsWith(".md"));
   sources.push("small_cluster.md");
   const sections = new Map();
   const links = [];
@@ -41,6 +43,7 @@ test("the sidebar begins with the small cluster and the checker, and ends with t
     "Check the protocol",
     "Check a change",
     "Reference of the checker",
+    "Evidence",
     "The full server",
   ]);
   await page.getByRole("main").getByRole("link", { name: "The small cluster", exact: true }).click();

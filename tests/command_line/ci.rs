@@ -50,7 +50,7 @@ fn checks_that_are_the_first_to_catch_a_mutation_run_before_all_others() {
         let Some(name) = patch.lines().find_map(|line| line.strip_prefix("# name: ")) else {
             continue;
         };
-        // ASSURANCE.md names the mutation that needs a model which `quorate ci` leaves out.
+        // "Assurance" names the mutation that needs a model which `quorate ci` leaves out.
         let needs_line = patch.contains("\n# check: check ")
             && patch.contains("\n# killed by: ")
             && name != "trust_the_log_of_the_last_leader";

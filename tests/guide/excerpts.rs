@@ -37,7 +37,7 @@ fn excerpts_are_in_their_sources() {
 /// Doctests can use every dependency of this package, but a reader has only those on the page.
 #[test]
 fn pages_with_programs_list_the_crates_that_they_use() {
-    must_list_its_crates(&Page::named("replicate_your_state_machine"));
+    must_list_its_crates(&Page::named("server/replicate_your_state_machine"));
     must_list_its_crates(&Page::named("questions"));
 }
 

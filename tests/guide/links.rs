@@ -18,8 +18,15 @@ fn between<'a>(text: &'a str, start: &'a str, end: char) -> impl Iterator<Item =
 /// Returns the pages for which `src/lib.rs` declares a module.
 fn modules() -> Vec<String> {
     let library = read("src/lib.rs");
-    let list = between(&library, "\nguide! {", '}').next().expect("the list of pages");
-    list.split_whitespace().map(|name| name.trim_end_matches(',').to_owned()).collect()
+    let (_, lists) = library.split_once("\nguide! {").expect("the lists of pages");
+    let mut pages = Vec::new();
+    for list in between(lists, "\"guide/", '}') {
+        let (folder, names) = list.split_once("\" {").expect("a folder and its pages");
+        for name in names.split_whitespace() {
+            pages.push(format!("{folder}{}", name.trim_end_matches(',')));
+        }
+    }
+    pages
 }
 
 /// Returns what is wrong with the title, the code fences and the links of a page.
@@ -36,7 +43,7 @@ fn complaints(page: &Page) -> Vec<String> {
         complaints.push("expected an inline link, such as [text](page.md#section)".into());
     }
     for target in between(&prose, "](", ')').filter(|_| page.name != INDEX) {
-        if LOOKED_UP.iter().any(|name| target == format!("reference_{name}.md")) {
+        if LOOKED_UP.iter().any(|name| target.ends_with(&format!("reference_{name}.md"))) {
             complaints.push(format!("the link to {target} names no section"));
         }
     }

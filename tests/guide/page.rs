@@ -3,9 +3,12 @@
 use std::fs;
 use std::path::Path;
 
+/// The folders of the pages in `src/guide`.
+const FOLDERS: [&str; 2] = ["", "server/"];
+
 /// A Markdown file.
 pub(crate) struct Page {
-    /// The file name without `.md`.
+    /// The path in `src/guide`, without `.md`.
     pub(crate) name: String,
     pub(crate) text: String,
 }
@@ -32,13 +35,20 @@ impl Page {
         Page { name: name.into(), text: read(&format!("src/guide/{name}.md")) }
     }
 
-    /// Reads all pages of the manual, in the order of their names.
+    /// Reads all pages of the manual: those of each folder in the order of their names.
     pub(crate) fn all() -> Vec<Page> {
-        let files = fs::read_dir(root().join("src/guide")).expect("the folder of the manual");
-        let files = files.map(|file| file.expect("a file").file_name());
-        let mut pages: Vec<Page> = files
-            .filter_map(|file| Some(Page::named(file.to_str()?.strip_suffix(".md")?)))
-            .collect();
+        FOLDERS.into_iter().flat_map(Page::all_in).collect()
+    }
+
+    fn all_in(folder: &str) -> Vec<Page> {
+        let files = fs::read_dir(root().join("src/guide").join(folder)).expect("a folder");
+        let mut pages = Vec::new();
+        for file in files {
+            let file = file.expect("a file").file_name();
+            if let Some(name) = file.to_string_lossy().strip_suffix(".md") {
+                pages.push(Page::named(&format!("{folder}{name}")));
+            }
+        }
         pages.sort_by(|left, right| left.name.cmp(&right.name));
         pages
     }

@@ -6,11 +6,11 @@
 use crate::assert_same;
 use crate::page::{Page, code};
 
-const RULES: &str = include_str!("../../src/guide/alerts.yml");
+const RULES: &str = include_str!("../../src/guide/server/alerts.yml");
 const FAULTS: &str = include_str!("../server/alerts/faults.yml");
 const HEALTHY: &str = include_str!("../server/alerts/healthy.yml");
-const PAGE: Page = Page(include_str!("../../src/guide/alerts.md"));
-const METRICS: Page = Page(include_str!("../../src/guide/reference_metrics.md"));
+const PAGE: Page = Page(include_str!("../../src/guide/server/alerts.md"));
+const METRICS: Page = Page(include_str!("../../src/guide/server/reference_metrics.md"));
 
 /// Returns the texts between `start` and the next `end`.
 fn between<'a>(text: &'a str, start: &str, end: char) -> Vec<&'a str> {

@@ -7,7 +7,7 @@ use quorate_kv::resp::{self, Value};
 use quorate_kv::{Bytes, Command, Failure, Query, Reply, Store};
 use quorate_support::Client;
 
-const PAGE: Page = Page(include_str!("../../src/guide/reference_commands.md"));
+const PAGE: Page = Page(include_str!("../../src/guide/server/reference_commands.md"));
 
 /// Subcommands of Redis. The server must refuse those that the page does not list.
 const OF_REDIS: [(&str, &str); 3] = [

@@ -8,7 +8,7 @@ use serde_json::Value;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
 
-const PAGE: Page = Page(include_str!("../../src/guide/reference_http.md"));
+const PAGE: Page = Page(include_str!("../../src/guide/server/reference_http.md"));
 
 /// Returns the head and the body of the response to a GET.
 fn get(port: u16, path: &str) -> (String, String) {

@@ -3,7 +3,7 @@
 use crate::page::Page;
 use quorate_runtime::Budget;
 
-const PAGE: Page = Page(include_str!("../../src/guide/reference_memory.md"));
+const PAGE: Page = Page(include_str!("../../src/guide/server/reference_memory.md"));
 const MIB: u64 = 1 << 20;
 
 #[test]

@@ -5,7 +5,7 @@ use crate::page::{Page, code, first_word};
 use crate::{HARNESS, assert_same, output, quorate, source};
 use std::fs;
 
-pub(crate) const PAGE: Page = Page(include_str!("../../src/guide/reference_settings.md"));
+pub(crate) const PAGE: Page = Page(include_str!("../../src/guide/server/reference_settings.md"));
 
 /// Returns the keys and values in a part of the example file.
 fn assignments(text: &str) -> impl Iterator<Item = (&str, &str)> {

@@ -1,6 +1,6 @@
 //! Glob patterns for keys and setting names, with Redis syntax.
 //!
-//! `src/guide/reference_commands.md` lists the elements of a pattern.
+//! `src/guide/server/reference_commands.md` lists the elements of a pattern.
 
 /// The maximum length of a pattern, in bytes. The time to match a key grows with the product of
 /// both lengths, and all other requests wait during the match.

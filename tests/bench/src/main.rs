@@ -119,7 +119,7 @@ mod tests {
     #[test]
     fn all_is_what_the_measurements_publish() {
         let (all, _) = parse(&words("all")).expect("valid");
-        let document = include_str!("../../../MEASUREMENTS.md");
+        let document = include_str!("../../../src/guide/measurements.md");
         for (name, _) in &all {
             assert!(document.contains(&format!("`cargo xtask reproduce {name}`")), "{name}");
         }

@@ -25,7 +25,7 @@ pub(super) fn block_on<T>(future: impl Future<Output = T>) -> T {
 
 #[test]
 fn the_tested_program_is_that_of_the_guide() {
-    let page = read("src/guide/replicate_your_state_machine.md");
+    let page = read("src/guide/server/replicate_your_state_machine.md");
     let program = page.split("```").find_map(|block| block.strip_prefix("rust,no_run"));
     assert!(read("tests/guide/embedding/mod.rs").ends_with(program.expect("it has a program")));
 }

@@ -1,5 +1,5 @@
 # Each fault raises its alert and no other, and not a minute early. `1x4 0x25` is 1 until minute 4, and then 0.
-rule_files: [../../../src/guide/alerts.yml]
+rule_files: [../../../src/guide/server/alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: QuorateNoLeader

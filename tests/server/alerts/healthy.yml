@@ -1,5 +1,5 @@
 # Healthy clusters raise no alert.
-rule_files: [../../../src/guide/alerts.yml]
+rule_files: [../../../src/guide/server/alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: one cluster, and from minute 30 a second one with the same ids and a shorter log

@@ -43,7 +43,7 @@ fn as_on_the_page(line: &str, cluster: &Cluster) -> String {
 
 #[test]
 fn commands_of_the_guide_change_the_membership() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/guide/change_the_servers.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/guide/server/change_the_servers.md");
     let examples = examples(&std::fs::read_to_string(page).expect("the page"));
     let mut cluster = HARNESS.with_failover().start("guide", 3);
     let first = cluster.ports[0].clients.to_string();
@@ -95,8 +95,9 @@ fn commands_of_the_guide_change_the_membership() {
 
 #[test]
 fn the_guide_states_the_replication_window() {
-    let page =
-        include_str!("../../../src/guide/tune_timers.md").replace(',', "").replace('\n', " ");
+    let page = include_str!("../../../src/guide/server/tune_timers.md")
+        .replace(',', "")
+        .replace('\n', " ");
     let Parameters { batch, window, .. } = Parameters::default();
     for claim in [
         format!("at most {} entries per round trip", window * batch),

@@ -64,7 +64,7 @@ async function lostWatches(port) {
 
 // Runs the recipe of the guide.
 async function locks(client) {
-  const page = fs.readFileSync(`${__dirname}/../../../src/guide/lock_a_resource.md`, "utf8");
+  const page = fs.readFileSync(`${__dirname}/../../../src/guide/server/lock_a_resource.md`, "utf8");
   const recipe = page.split("```js")[1].split("```")[0];
   const run = new (async () => {}).constructor("send", "writeReport", `${recipe}; return acquire;`);
   const send = (...words) => client.call(...words);

@@ -16,7 +16,7 @@ from redis.exceptions import LockNotOwnedError, NoScriptError
 from redis_py import request
 
 KILLS = 2
-PAGE = pathlib.Path(__file__).parents[3] / "src/guide/wait_for_a_change.md"
+PAGE = pathlib.Path(__file__).parents[3] / "src/guide/server/wait_for_a_change.md"
 pool = ThreadPoolExecutor(4)
 
 

@@ -31,9 +31,9 @@ exec cp "$@"
 "#;
 
 const PAGES: &str = concat!(
-    include_str!("../../../src/guide/protect_a_cluster.md"),
-    include_str!("../../../src/guide/back_up_and_restore.md"),
-    include_str!("../../../src/guide/run_a_cluster.md"),
+    include_str!("../../../src/guide/server/protect_a_cluster.md"),
+    include_str!("../../../src/guide/server/back_up_and_restore.md"),
+    include_str!("../../../src/guide/server/run_a_cluster.md"),
 );
 
 /// Returns the `sh` blocks of the first section with a heading, with one command on each line.

@@ -73,7 +73,7 @@ pub(crate) fn metrics(port: u16) -> Metrics {
 
 /// Returns the type, unit, labels and help of each documented metric.
 fn documented() -> BTreeMap<String, [String; 4]> {
-    let text = include_str!("../../../src/guide/reference_metrics.md");
+    let text = include_str!("../../../src/guide/server/reference_metrics.md");
     let rows = text.lines().filter_map(|line| line.strip_prefix("| `quorate_"));
     let row = |row: &str| {
         let cells: Vec<&str> = row.trim_end_matches('|').split('|').map(str::trim).collect();

@@ -153,7 +153,7 @@ def failed_watch(client):
 
 def locks(client):
     """Runs the recipe of the guide."""
-    page = pathlib.Path(__file__).parents[3] / "src/guide/lock_a_resource.md"
+    page = pathlib.Path(__file__).parents[3] / "src/guide/server/lock_a_resource.md"
     recipe = page.read_text().split("```python")[1].split("```")[0]
     recipe = recipe.replace("timeout=10,", "timeout=10000,")
     tokens = []

@@ -282,7 +282,7 @@ fn the_guide_replaces_the_ca_and_locks_nobody_out() {
         }
     };
 
-    let page = include_str!("../../../src/guide/protect_a_cluster.md");
+    let page = include_str!("../../../src/guide/server/protect_a_cluster.md");
     let section = page.split("\n## ").find(|text| text.starts_with("Replace the CA"));
     let blocks = section.expect("the section").split("```").skip(1).step_by(2);
     for line in blocks.flat_map(|block| block.trim_end().lines().skip(1)) {

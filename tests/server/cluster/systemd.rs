@@ -11,9 +11,9 @@ use std::process::Stdio;
 
 /// The pages for all service managers. The headings of their recipes differ.
 const PAGES: &str = concat!(
-    include_str!("../../../src/guide/run_as_a_service.md"),
-    include_str!("../../../src/guide/run_with_docker.md"),
-    include_str!("../../../src/guide/run_on_kubernetes.md"),
+    include_str!("../../../src/guide/server/run_as_a_service.md"),
+    include_str!("../../../src/guide/server/run_with_docker.md"),
+    include_str!("../../../src/guide/server/run_on_kubernetes.md"),
 );
 
 /// Returns the first block of a language after a heading of these pages.

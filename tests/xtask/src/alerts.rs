@@ -11,7 +11,16 @@ pub(crate) const STEP: Step = Step {
     name: "alerts",
     needs: &[PROMTOOL],
     work: Work::Lines(&[
-        line(&["sh", "-c", RUN, "sh", "check", "rules", "--lint-fatal", "src/guide/alerts.yml"]),
+        line(&[
+            "sh",
+            "-c",
+            RUN,
+            "sh",
+            "check",
+            "rules",
+            "--lint-fatal",
+            "src/guide/server/alerts.yml",
+        ]),
         line(&["sh", "-c", RUN, "sh", "test", "rules", "tests/server/alerts/faults.yml"]),
         line(&["sh", "-c", RUN, "sh", "test", "rules", "tests/server/alerts/healthy.yml"]),
     ]),

@@ -12,8 +12,8 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-const PAGE: &str = include_str!("../../../../src/guide/run_on_kubernetes.md");
-const MANIFEST: &str = include_str!("../../../../src/guide/kubernetes.yaml");
+const PAGE: &str = include_str!("../../../../src/guide/server/run_on_kubernetes.md");
+const MANIFEST: &str = include_str!("../../../../src/guide/server/kubernetes.yaml");
 
 /// Runs its arguments with the file `hosts`.
 pub(super) const WITH_HOSTS: [&str; 6] =

@@ -140,7 +140,8 @@ fn each_patch_exists() {
 #[test]
 fn each_safety_property_has_a_mutation() {
     // The guide shows the verdict of the search, with the number of its properties.
-    let guide = std::fs::read_to_string(crate::workspace_root().join("ASSURANCE.md")).unwrap();
+    let guide =
+        std::fs::read_to_string(crate::workspace_root().join("src/guide/assurance.md")).unwrap();
     let mut properties = Vec::from_iter(SUSPECTED.iter().map(|(property, ..)| *property));
     properties.sort_unstable();
     properties.dedup();

@@ -379,7 +379,8 @@ fn mutations_in_the_table_of_properties_violate_them() {
         Some(line.strip_prefix('|')?.strip_suffix('|')?.split('|').map(str::trim).collect())
     }
     let read = |page: &str| std::fs::read_to_string(crate::workspace_root().join(page)).unwrap();
-    let (properties, mutations) = (read("ASSURANCE.md"), read("models/mutants/README.md"));
+    let (properties, mutations) =
+        (read("src/guide/assurance.md"), read("models/mutants/README.md"));
     let mut count = 0;
     for row in properties.lines().filter_map(cells) {
         let [names, .., mutants] = row[..] else { continue };
