@@ -5,6 +5,7 @@ mod advice;
 mod as_brought;
 mod audit;
 mod by_stateright;
+#[cfg(feature = "servers")]
 mod certificates;
 mod check;
 mod ci;
@@ -28,12 +29,15 @@ mod processes;
 mod product;
 mod prove;
 mod replay;
+#[cfg(feature = "servers")]
 mod servers;
 mod session;
 mod show;
 mod show_faults;
 mod simulate;
+#[cfg(feature = "servers")]
 mod simulate_servers;
+#[cfg(feature = "servers")]
 mod snapshots;
 mod specifications;
 mod stale_reads;

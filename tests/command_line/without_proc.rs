@@ -1,8 +1,7 @@
 //! Runs the command as on macOS: a private mount namespace hides `/proc`.
 
-use crate::session::{Run, SCRATCH, Session, quorate};
-use quorate_kv::resp;
-use quorate_support::{Harness, piped};
+use crate::session::{Run, Session, quorate};
+use quorate_support::piped;
 use serde_json::Value;
 use std::process::Command;
 
@@ -105,11 +104,18 @@ fn only_nohup_protects_a_search_from_hangups() {
     }
 }
 
+#[cfg(feature = "servers")]
 #[test]
 #[ignore = "needs user namespaces"]
 fn a_server_reports_its_memory() {
+    use crate::session::SCRATCH;
+    use quorate_kv::resp;
+    use quorate_server_support::ClusterHarness;
+    use quorate_support::Harness;
+
     let harness = Harness::new(env!("CARGO_BIN_EXE_quorate"), SCRATCH);
-    let mut cluster = harness.concurrent().prepare("without_proc_server", 1, &[]);
+    let mut cluster =
+        ClusterHarness::new(harness).concurrent().prepare("without_proc_server", 1, &[]);
     cluster.launcher = |program| {
         let mut unshare = without_proc("exec \"$0\" \"$@\"");
         unshare.arg(program);

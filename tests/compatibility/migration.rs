@@ -1,8 +1,8 @@
 //! The files of release 833d06f that need a translation: logs of format 1, and records of scenarios.
 
-use crate::HARNESS;
 use crate::observe::{self, Run};
 use crate::release::Release;
+use crate::{HARNESS, SERVERS};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -56,7 +56,7 @@ fn migrated_logs_have_every_key() {
     let cases = [("single", 1), ("three/n1 three/n2 three/n3", 3)];
     for (directories, servers) in cases {
         let release = release();
-        let mut cluster = HARNESS.prepare(&release.scratch(&format!("migrated-{servers}")), 1, &[]);
+        let mut cluster = SERVERS.prepare(&release.scratch(&format!("migrated-{servers}")), 1, &[]);
         let files = release.unpack(cluster.directory.clone());
         let read = || directories.split(' ').map(|name| contents(&files.join(name)));
         let before: Vec<_> = read().collect();

@@ -3,20 +3,21 @@
 //! Each list asks for every key with its value and its deadline, and repeats the writes of every
 //! client session. A repeated write must return its remembered reply, and have no effect.
 
-use crate::HARNESS;
 use crate::facts;
 use crate::observe::{self, Run};
 use crate::release::Release;
+use crate::{HARNESS, SERVERS};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use quorate_core::ServerId;
 use quorate_kv::resp::Value;
 use quorate_peers::certificates::{certified_name, operator_name};
-use quorate_support::{Client, Cluster, TIMEOUT, info, wait_for};
+use quorate_server_support::{Client, Cluster, info};
+use quorate_support::{TIMEOUT, wait_for};
 use std::{fs, io};
 
 /// Prepares a cluster whose directory holds the stored files of a release.
 fn prepare(release: &Release, test: &str, count: usize) -> Cluster {
-    let cluster = HARNESS.prepare(&release.scratch(test), count, &[]);
+    let cluster = SERVERS.prepare(&release.scratch(test), count, &[]);
     release.unpack(cluster.directory.clone());
     cluster
 }

@@ -18,10 +18,10 @@ fn between<'a>(text: &'a str, start: &'a str, end: char) -> impl Iterator<Item =
 /// Returns the pages for which `src/lib.rs` declares a module.
 fn modules() -> Vec<String> {
     let library = read("src/lib.rs");
-    let (_, lists) = library.split_once("\nguide! {").expect("the lists of pages");
+    let (_, lists) = library.split_once("\npub mod guide {").expect("the lists of pages");
     let mut pages = Vec::new();
     for list in between(lists, "\"guide/", '}') {
-        let (folder, names) = list.split_once("\" {").expect("a folder and its pages");
+        let (folder, names) = list.split_once("\":").expect("a folder and its pages");
         for name in names.split_whitespace() {
             pages.push(format!("{folder}{}", name.trim_end_matches(',')));
         }

@@ -2,12 +2,14 @@
 
 mod console;
 mod drawing;
+#[cfg(feature = "servers")]
 mod embedding;
 mod excerpts;
 mod links;
 mod page;
 mod pictures;
 mod quotation;
+#[cfg(feature = "servers")]
 mod sessions;
 mod slow_console;
 mod small_cluster;
@@ -19,3 +21,7 @@ use quorate_support::Harness;
 
 const HARNESS: Harness =
     Harness::new(env!("CARGO_BIN_EXE_quorate"), concat!(env!("CARGO_TARGET_TMPDIR"), "/guide"));
+
+#[cfg(feature = "servers")]
+const SERVERS: quorate_server_support::ClusterHarness =
+    quorate_server_support::ClusterHarness::new(HARNESS);

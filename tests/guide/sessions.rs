@@ -13,9 +13,10 @@
 //! Session ids are random, so a block calls its latest session 17.
 
 use crate::page::Page;
-use crate::{HARNESS, quotation};
+use crate::{HARNESS, SERVERS, quotation};
 use quorate_kv::resp::{self, Value};
-use quorate_support::{Client, Cluster, ONE_LEADER, TIMEOUT, shell, try_wait_for, wait_for};
+use quorate_server_support::{Client, Cluster, ONE_LEADER};
+use quorate_support::{TIMEOUT, shell, try_wait_for, wait_for};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -101,7 +102,7 @@ struct Servers {
 
 impl Servers {
     fn start(name: &str, count: usize) -> Servers {
-        let cluster = HARNESS.concurrent().start_with(name, count, &ONE_LEADER);
+        let cluster = SERVERS.concurrent().start_with(name, count, &ONE_LEADER);
         let mut addresses = Vec::new();
         for (index, ports) in cluster.ports.iter().enumerate() {
             let http = cluster.http_port(index);

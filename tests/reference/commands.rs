@@ -1,11 +1,11 @@
 //! Redis commands, their errors and their limits, compared with the store and running servers.
 
 use crate::page::{Page, code, first_word};
-use crate::{HARNESS, assert_same, source};
+use crate::{SERVERS, assert_same, source};
 use quorate_kv::commands::COMMANDS;
 use quorate_kv::resp::{self, Value};
 use quorate_kv::{Bytes, Command, Failure, Query, Reply, Store};
-use quorate_support::Client;
+use quorate_server_support::Client;
 
 const PAGE: Page = Page(include_str!("../../src/guide/server/reference_commands.md"));
 
@@ -114,7 +114,7 @@ fn error_prefixes_are_those_of_the_source() {
 
 #[test]
 fn subcommands_and_replies_are_those_of_a_server() {
-    let cluster = HARNESS.start("commands", 1);
+    let cluster = SERVERS.start("commands", 1);
     let client = &mut cluster.connect(0);
     for (command, of_redis) in OF_REDIS {
         let documented = subcommands(command);
@@ -142,7 +142,7 @@ fn subcommands_and_replies_are_those_of_a_server() {
 
 #[test]
 fn info_has_the_fields_of_a_leader_and_a_follower() {
-    let cluster = HARNESS.start("info", 2);
+    let cluster = SERVERS.start("info", 2);
     let leader = cluster.leader();
     let reply = cluster.connect(leader).request(&["SET", "a", "1"]).expect("a reply");
     assert_eq!(reply, Value::OK);

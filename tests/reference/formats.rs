@@ -2,7 +2,7 @@
 
 use crate::fields::Fields;
 use crate::page::{Page, code};
-use crate::{HARNESS, assert_same, output};
+use crate::{HARNESS, SERVERS, assert_same, output};
 use quorate_kv::resp::Value;
 use quorate_peers::handshake;
 use std::collections::BTreeMap;
@@ -98,7 +98,7 @@ fn compare_backup(backup: &[u8]) {
 
 #[test]
 fn files_of_a_server() {
-    let mut cluster = HARNESS.prepare("formats", 1, &[]);
+    let mut cluster = SERVERS.prepare("formats", 1, &[]);
     cluster.is_recorded = true;
     cluster.start_all();
     let set = ["SET", "greeting", "hello", "PXAT", &(1_u64 << 50).to_string()];

@@ -2,7 +2,7 @@
 
 use crate::fields::Fields;
 use crate::page::{Page, code};
-use crate::{HARNESS, assert_same, source};
+use crate::{SERVERS, assert_same, source};
 use quorate_support::TIMEOUT;
 use serde_json::Value;
 use std::io::{Read, Write};
@@ -23,7 +23,7 @@ fn get(port: u16, path: &str) -> (String, String) {
 
 #[test]
 fn routes_and_status_are_those_of_a_cluster() {
-    let cluster = HARNESS.start("http", 2);
+    let cluster = SERVERS.start("http", 2);
     let port = cluster.http_port(cluster.leader());
 
     let (_, index) = get(port, "/");

@@ -4,15 +4,17 @@
 //! That includes the tables beside the code to which a page links, such as `src/replica/wal/FORMAT.md`.
 //! The metrics are compared in `tests/server/cluster/observe.rs`, which parses OpenMetrics.
 
-#![cfg(feature = "servers")]
-
+#[cfg(feature = "servers")]
 mod alerts;
 mod command_line;
+#[cfg(feature = "servers")]
 mod commands;
 mod fields;
 mod formats;
 mod help;
+#[cfg(feature = "servers")]
 mod http;
+#[cfg(feature = "servers")]
 mod memory;
 mod page;
 mod ranges;
@@ -29,6 +31,10 @@ use std::process::Output;
 
 const HARNESS: Harness =
     Harness::new(env!("CARGO_BIN_EXE_quorate"), concat!(env!("CARGO_TARGET_TMPDIR"), "/reference"));
+
+#[cfg(feature = "servers")]
+const SERVERS: quorate_server_support::ClusterHarness =
+    quorate_server_support::ClusterHarness::new(HARNESS);
 
 /// Runs `quorate` in a directory. Spaces separate the arguments.
 fn quorate(directory: &Path, arguments: &str) -> Output {

@@ -2,7 +2,7 @@
 
 use crate::fields::Fields;
 use crate::page::{Page, code, first_word};
-use crate::{HARNESS, assert_same, output, scenarios, source};
+use crate::{HARNESS, SERVERS, assert_same, output, scenarios, source};
 use quorate_specification::{Scenario, frames};
 use serde_json::{Value, json};
 use std::fs;
@@ -106,7 +106,7 @@ fn simulate_servers() {
 
 #[test]
 fn audit_and_log_lines() {
-    let mut cluster = HARNESS.prepare("audit", 1, &["--log-format", "json"]);
+    let mut cluster = SERVERS.prepare("audit", 1, &["--log-format", "json"]);
     cluster.is_recorded = true;
     cluster.start_all();
     cluster.stop(0);

@@ -1,68 +1,31 @@
-//! Starts clusters with the settings for tests, each in a directory of its own.
+//! Gives a test its program, and a directory of its own.
 
-use crate::cluster::Cluster;
 use crate::process::piped;
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The options of all tests. Requests must end before the test does.
-const OPTIONS: &str = "--segment-bytes 1M --heartbeat 50ms --election-min 300ms \
-    --election-max 600ms --request-timeout 3s";
-
-/// The further options of tests without a failover. The first election comes early. After it, a busy
-/// machine causes no election, and no request expires. So these tests need no retries. They also run
-/// several client threads, as large machines do.
-const STABLE: [&str; 6] =
-    ["--client-threads", "2", "--leader-patience", "10", "--request-timeout", "20s"];
-
-/// Keeps the leader through a stall of a second, for the tests of failover that also depend on its
-/// identity or term. The first election also waits for this timeout.
-pub const ONE_LEADER: [&str; 4] = ["--election-min", "1500ms", "--election-max", "2s"];
-
-/// Lets the requests in a test of failover outlast an election on a slow disk.
-pub const LONG_REQUESTS: [&str; 2] = ["--request-timeout", "20s"];
-
-/// Waits until no other test of this program runs a cluster. The machine may have only two cores.
-///
-/// The tests may be threads or processes, so they lock a file beside the program.
-pub fn cluster_lock() -> File {
-    let program = std::env::current_exe().expect("the path of the test program");
-    let file = File::create(program.with_extension("lock")).expect("a writable folder");
-    file.lock().expect("a file system with locks");
-    file
-}
-
-/// The `quorate` binary under test, and the directory for the files of a test program.
+/// The binary under test, and the directory for the files of a test program.
 #[derive(Clone, Copy, Debug)]
 pub struct Harness {
     program: &'static str,
     root: &'static str,
-    is_concurrent: bool,
-    has_failover: bool,
 }
 
 impl Harness {
     /// Creates a harness for the binary at `program`. Tests keep their files below `root`.
     pub const fn new(program: &'static str, root: &'static str) -> Harness {
-        Harness { program, root, is_concurrent: false, has_failover: false }
+        Harness { program, root }
     }
 
-    /// Returns a harness whose clusters run beside others, without the [`cluster_lock`]. It suits
-    /// tests that mostly wait for a timer of the server, and that no election can disturb.
-    pub const fn concurrent(self) -> Harness {
-        Harness { is_concurrent: true, ..self }
+    /// Returns the path of the binary.
+    pub fn program(self) -> &'static Path {
+        Path::new(self.program)
     }
 
-    /// Returns a harness whose servers notice a missing server within a second. A busy machine can
-    /// then cause an election at any time.
-    pub const fn with_failover(self) -> Harness {
-        Harness { has_failover: true, ..self }
-    }
-
-    /// Returns the command `quorate`, with pipes for its standard streams.
+    /// Returns the command for the binary, with pipes for its standard streams.
     pub fn command(self) -> Command {
-        piped(Path::new(self.program))
+        piped(self.program())
     }
 
     /// Creates an empty directory for one test. It is kept after the test, for analysis.
@@ -73,29 +36,5 @@ impl Harness {
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(&directory).expect("a writable directory");
         directory
-    }
-
-    /// Starts a cluster of `count` servers in the directory for `name`, and waits for a leader.
-    pub fn start(self, name: &str, count: usize) -> Cluster {
-        self.start_with(name, count, &[])
-    }
-
-    /// Like [`Harness::start`], with more options for `quorate serve`.
-    pub fn start_with(self, name: &str, count: usize, options: &[&str]) -> Cluster {
-        let mut cluster = self.prepare(name, count, options);
-        cluster.start_all();
-        cluster
-    }
-
-    /// Creates a cluster without starting its servers. It holds the [`cluster_lock`], unless the
-    /// harness is [concurrent](Harness::concurrent).
-    pub fn prepare(self, name: &str, count: usize, options: &[&str]) -> Cluster {
-        let lock = (!self.is_concurrent).then(cluster_lock);
-        let mut cluster = Cluster::new(self.program.into(), self.directory(name), count);
-        let stable = STABLE.into_iter().filter(|_| !self.has_failover);
-        let options = OPTIONS.split(' ').chain(stable).chain(options.iter().copied());
-        cluster.options = options.map(String::from).collect();
-        cluster.lock = lock;
-        cluster
     }
 }

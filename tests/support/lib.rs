@@ -1,6 +1,6 @@
-//! Runs server processes on loopback, for the tests and the benchmarks.
+//! Processes, ports, directories and waits, for the tests and the benchmarks of all crates.
 //!
-//! A test program creates one [`Harness`], and starts a [`Cluster`] in each test:
+//! A test program creates one [`Harness`], and each test gets a directory from it:
 //!
 //! ```text
 //! const HARNESS: Harness = Harness::new(
@@ -8,31 +8,22 @@
 //!     concat!(env!("CARGO_TARGET_TMPDIR"), "/my_tests"),
 //! );
 //!
-//! let cluster = HARNESS.start("my_test", 3);
-//! let reply = cluster.connect(cluster.leader()).request(&["SET", "key", "value"]);
+//! let output = HARNESS.command().current_dir(HARNESS.directory("my_test")).arg("list").output();
 //! ```
 //!
 //! Most functions panic on a failure, which fails the test. The benchmarks report a failure and
 //! continue, so they call the variants named `try_*`.
 
-mod client;
-mod cluster;
 pub mod footprint;
 mod harness;
-mod info;
 mod ports;
 mod process;
 mod progress;
-mod proxy;
 pub mod shell;
 mod wait;
 
-pub use client::Client;
-pub use cluster::Cluster;
-pub use harness::{Harness, LONG_REQUESTS, ONE_LEADER, cluster_lock};
-pub use info::{Info, Leader, info};
+pub use harness::Harness;
 pub use ports::{Ports, free_ports};
 pub use process::{Process, Signal, is_alive, piped, signal};
 pub use progress::is_progress;
-pub use proxy::{Conditions, Link, Links};
-pub use wait::{TIMEOUT, try_wait_for, wait_for, wait_until};
+pub use wait::{TIMEOUT, or_panic, try_wait_for, wait_for, wait_until};

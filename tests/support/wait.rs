@@ -39,7 +39,7 @@ pub fn try_wait_for<T>(
 
 /// Panics with the text of an error. `Result::unwrap` would escape its quotes and line breaks.
 #[track_caller]
-pub(crate) fn or_panic<T>(result: Result<T, String>) -> T {
+pub fn or_panic<T>(result: Result<T, String>) -> T {
     match result {
         Ok(value) => value,
         Err(error) => panic!("{error}"),

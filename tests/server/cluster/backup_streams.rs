@@ -3,7 +3,7 @@
 use crate::addresses::{backup, set};
 use crate::harness::HARNESS;
 use quorate_kv::resp::Value;
-use quorate_support::Cluster;
+use quorate_server_support::Cluster;
 use std::fs::{self, File};
 use std::io::Write;
 use std::os::unix::fs::symlink;

@@ -2,10 +2,8 @@
 
 use crate::harness::{HARNESS, run};
 use quorate_kv::resp::Value;
-use quorate_support::{
-    Client, Process, Signal, TIMEOUT, cluster_lock, info, is_alive, shell, signal, wait_for,
-    wait_until,
-};
+use quorate_server_support::{Client, cluster_lock, info};
+use quorate_support::{Process, Signal, TIMEOUT, is_alive, shell, signal, wait_for, wait_until};
 use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;

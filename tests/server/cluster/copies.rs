@@ -4,8 +4,9 @@ use crate::addresses::{must_succeed, quorate, set, wait_until_listed, wait_until
 use crate::harness::HARNESS;
 use crate::observe::{readiness, status};
 use quorate_kv::resp::Value;
+use quorate_server_support::Cluster;
 use quorate_support::shell::quoted;
-use quorate_support::{Cluster, Ports, Signal, signal, wait_until};
+use quorate_support::{Ports, Signal, signal, wait_until};
 use std::fs;
 use std::process::Command;
 

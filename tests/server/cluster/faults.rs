@@ -2,7 +2,7 @@
 
 use crate::harness::{HARNESS, LONG_REQUESTS};
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Cluster, Conditions};
+use quorate_server_support::{Client, Cluster, Conditions};
 
 /// Returns a client for each follower. The follower has already forwarded a write to the leader.
 fn clients_of_followers(cluster: &Cluster, leader: usize) -> Vec<Client> {

@@ -3,7 +3,8 @@
 
 use crate::harness::{HARNESS, run};
 use quorate_core::Parameters;
-use quorate_support::{Cluster, Ports, Process, info, wait_until};
+use quorate_server_support::{Cluster, info};
+use quorate_support::{Ports, Process, wait_until};
 use std::path::Path;
 
 /// A command of the page, and the output that the page shows.

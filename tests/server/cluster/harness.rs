@@ -1,10 +1,13 @@
 //! The binary under test, and options for its servers.
 
+use quorate_server_support::ClusterHarness;
 use quorate_support::Harness;
 pub(crate) use quorate_support::{LONG_REQUESTS, ONE_LEADER};
 
-pub(crate) const HARNESS: Harness =
-    Harness::new(env!("CARGO_BIN_EXE_quorate"), concat!(env!("CARGO_TARGET_TMPDIR"), "/cluster"));
+pub(crate) const HARNESS: ClusterHarness = ClusterHarness::new(Harness::new(
+    env!("CARGO_BIN_EXE_quorate"),
+    concat!(env!("CARGO_TARGET_TMPDIR"), "/cluster"),
+));
 
 /// Returns the exit code, the standard output and the standard error of a command.
 pub(crate) fn run(arguments: &[&str]) -> (Option<i32>, String, String) {

@@ -3,7 +3,8 @@
 use crate::harness::{HARNESS, run};
 use crate::observe::{metrics, readiness};
 use quorate_kv::resp::Value;
-use quorate_support::{Cluster, piped, wait_until};
+use quorate_server_support::Cluster;
+use quorate_support::{piped, wait_until};
 use std::io::Write;
 use std::path::Path;
 use std::process::Command;

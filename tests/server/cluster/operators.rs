@@ -2,7 +2,8 @@
 
 use crate::harness::{HARNESS, ONE_LEADER, run};
 use quorate_kv::resp::Value;
-use quorate_support::{Cluster, Process, Signal, signal};
+use quorate_server_support::Cluster;
+use quorate_support::{Process, Signal, signal};
 use std::io::{BufRead, BufReader, Read};
 use std::net::TcpStream;
 use std::process::Command;

@@ -3,7 +3,8 @@
 use crate::harness::{HARNESS, run};
 use crate::observe::{metrics, readiness, status};
 use quorate_kv::resp::Value;
-use quorate_support::{Cluster, wait_for, wait_until};
+use quorate_server_support::Cluster;
+use quorate_support::{wait_for, wait_until};
 
 /// Waits until `status --check` ends with this code, and prints this text.
 pub(crate) fn wait_for_check(cluster: &Cluster, index: usize, code: i32, text: &str) {

@@ -3,7 +3,7 @@
 use crate::harness::HARNESS;
 use crate::refusals::assert_refused;
 use quorate_kv::resp::Value;
-use quorate_support::Cluster;
+use quorate_server_support::Cluster;
 use std::fs;
 use std::path::Path;
 use std::process::Command;

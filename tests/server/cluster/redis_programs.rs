@@ -4,7 +4,8 @@
 //! tests.
 
 use crate::harness::{HARNESS, ONE_LEADER};
-use quorate_support::{Cluster, Ports, Process, Signal, TIMEOUT, signal, wait_until};
+use quorate_server_support::Cluster;
+use quorate_support::{Ports, Process, Signal, TIMEOUT, signal, wait_until};
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Stdio};

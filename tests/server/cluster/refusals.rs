@@ -2,7 +2,8 @@
 
 use crate::harness::{HARNESS, LONG_REQUESTS};
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Cluster, Process, Signal, TIMEOUT, free_ports, signal, wait_until};
+use quorate_server_support::{Client, Cluster};
+use quorate_support::{Process, Signal, TIMEOUT, free_ports, signal, wait_until};
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpListener;

@@ -3,7 +3,8 @@
 use crate::harness::{HARNESS, run};
 use crate::observe::metrics;
 use quorate_peers::certificates::{Certificates, FILES, expiry};
-use quorate_support::{Cluster, TIMEOUT, wait_until};
+use quorate_server_support::Cluster;
+use quorate_support::{TIMEOUT, wait_until};
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, Issuer, KeyPair};
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};

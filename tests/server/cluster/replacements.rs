@@ -7,7 +7,8 @@ use crate::harness::{HARNESS, LONG_REQUESTS};
 use crate::load::{Load, LoadOptions};
 use crate::membership::{complete, list};
 use crate::recordings::audit;
-use quorate_support::{Cluster, wait_until};
+use quorate_server_support::Cluster;
+use quorate_support::wait_until;
 use std::time::Duration;
 
 pub(crate) fn setting(name: &str, default: u64) -> u64 {

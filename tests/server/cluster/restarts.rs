@@ -2,7 +2,8 @@
 
 use crate::harness::HARNESS;
 use quorate_kv::resp::Value;
-use quorate_support::{Client, TIMEOUT};
+use quorate_server_support::Client;
+use quorate_support::TIMEOUT;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};

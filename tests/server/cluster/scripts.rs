@@ -4,7 +4,8 @@ mod functions;
 
 use crate::harness::HARNESS;
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Process, TIMEOUT, free_ports, wait_for};
+use quorate_server_support::Client;
+use quorate_support::{Process, TIMEOUT, free_ports, wait_for};
 use std::process::{Command, Stdio};
 
 #[test]

@@ -2,7 +2,8 @@
 
 use crate::harness::{HARNESS, run};
 use quorate_kv::resp::Value;
-use quorate_support::{Cluster, Ports, Signal, TIMEOUT, free_ports, signal, wait_for, wait_until};
+use quorate_server_support::Cluster;
+use quorate_support::{Ports, Signal, TIMEOUT, free_ports, signal, wait_for, wait_until};
 use std::fs;
 use std::io::{self, Write};
 use std::net::TcpStream;

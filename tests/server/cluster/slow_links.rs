@@ -4,7 +4,8 @@ use crate::harness::HARNESS;
 use crate::observe::status;
 use crate::recordings::audit;
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Cluster, wait_until};
+use quorate_server_support::{Client, Cluster};
+use quorate_support::wait_until;
 
 /// The rate of each link in bytes per second.
 const RATE: u32 = 10_000_000 / 8;

@@ -3,7 +3,8 @@
 use crate::harness::{HARNESS, LONG_REQUESTS};
 use crate::observe::status;
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Cluster, Signal, piped, wait_until};
+use quorate_server_support::{Client, Cluster};
+use quorate_support::{Signal, piped, wait_until};
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;

@@ -5,7 +5,8 @@
 
 use crate::harness::HARNESS;
 use quorate_kv::resp::Value;
-use quorate_support::{Cluster, wait_for, wait_until};
+use quorate_server_support::Cluster;
+use quorate_support::{wait_for, wait_until};
 use std::fs;
 use std::process::Stdio;
 

@@ -2,19 +2,19 @@
 //!
 //! The servers are the last build of the command. `cargo xtask test --ci tests` builds it first.
 
-use quorate_support::{
-    Cluster, Harness, LONG_REQUESTS, ONE_LEADER, Signal, TIMEOUT, signal, wait_until,
-};
+use quorate_server_support::ClusterHarness;
+use quorate_server_support::{Cluster, LONG_REQUESTS, ONE_LEADER};
+use quorate_support::{Harness, Signal, TIMEOUT, signal, wait_until};
 use redis::{
     Commands, Connection, ErrorKind, ExistenceCheck, RedisError, RedisResult, Role,
     ServerErrorKind, SetExpiry, SetOptions, cmd, pipe,
 };
 use std::time::Instant;
 
-const HARNESS: Harness = Harness::new(
+const HARNESS: ClusterHarness = ClusterHarness::new(Harness::new(
     concat!(env!("CARGO_TARGET_TMPDIR"), "/../debug/quorate"),
     concat!(env!("CARGO_TARGET_TMPDIR"), "/redis_crate"),
-);
+));
 
 /// Connects with a version of the protocol.
 fn connect(port: u16, version: u8) -> RedisResult<Connection> {

@@ -125,7 +125,7 @@ fn select_targets<'a>(
     }
 
     let is_in_tier = |target: &&Target| match build {
-        Build::Unoptimised | Build::Instrumented => !target.is_only_in_ci(),
+        Build::Unoptimised | Build::WithoutServer | Build::Instrumented => !target.is_only_in_ci(),
         Build::Optimised => second_tier.has_program(&target.name),
     };
     Ok(targets
@@ -149,8 +149,7 @@ fn why_left_out(
         });
     }
 
-    let its_build = if second_tier.has(test) { Build::Optimised } else { Build::Unoptimised };
-    if its_build != build {
+    if second_tier.has(test) != (build == Build::Optimised) {
         return Some(format!("in the other tier; {}", other_tier(build)));
     }
     None
@@ -160,6 +159,7 @@ fn why_left_out(
 fn other_tier(build: Build) -> &'static str {
     match build {
         Build::Unoptimised | Build::Instrumented => "add --ci",
+        Build::WithoutServer => "replace --without-server by --ci, or omit it",
         Build::Optimised => "omit --ci",
     }
 }

@@ -2,7 +2,10 @@
 
 use crate::named_tests::NAME_OPTION;
 use crate::step::Step;
-use crate::steps::{self, CI, FULL, QUICK};
+use crate::steps::{self, CI, FULL, QUICK, QUICK_WITHOUT_SERVER};
+
+/// Selects the test command without the full server.
+pub(crate) const WITHOUT_SERVER_OPTION: &str = "--without-server";
 
 /// Selects the steps that CI runs after the test command.
 pub(crate) const CI_OPTION: &str = "--ci";
@@ -16,6 +19,8 @@ pub(crate) const AGAIN_OPTION: &str = "--again";
 /// The selected steps of each tier.
 pub(crate) struct Selection {
     pub(crate) quick: Vec<&'static Step>,
+    /// The steps that replace `quick` if the full server is left out.
+    pub(crate) without_server: Vec<&'static Step>,
     pub(crate) ci: Vec<&'static Step>,
     pub(crate) full: Vec<&'static Step>,
     /// Whether the run records what has passed, and skips what an earlier run has recorded.
@@ -44,6 +49,7 @@ impl Selection {
             )
         };
         let mut quick = named(QUICK);
+        let mut without_server = Vec::new();
         let mut ci = named(CI);
         let mut full = named(FULL);
 
@@ -55,6 +61,12 @@ impl Selection {
             ([], _) => {
                 full.retain(|step| QUICK.iter().chain(CI).all(|other| other.name != step.name))
             }
+            ([WITHOUT_SERVER_OPTION], _) => {
+                without_server = named(QUICK_WITHOUT_SERVER);
+                quick.clear();
+                ci.clear();
+                full.clear();
+            }
             ([CI_OPTION], _) => {
                 quick.clear();
                 full.clear();
@@ -62,7 +74,9 @@ impl Selection {
             ([ALL_OPTION] | [ALL_OPTION, AGAIN_OPTION] | [AGAIN_OPTION, ALL_OPTION], _) => {}
             _ => {
                 let options = options.join(" ");
-                let expected = format!("{CI_OPTION}, {ALL_OPTION}, or {ALL_OPTION} {AGAIN_OPTION}");
+                let expected = format!(
+                    "{WITHOUT_SERVER_OPTION}, {CI_OPTION}, {ALL_OPTION}, or {ALL_OPTION} {AGAIN_OPTION}"
+                );
                 return Err(format!(
                     "option: {options:?}; expected {expected}; to select tests, use {NAME_OPTION} TEXT"
                 ));
@@ -71,17 +85,17 @@ impl Selection {
 
         let resumes = options.contains(&ALL_OPTION);
         let is_again = options.contains(&AGAIN_OPTION);
-        let selection = Selection { quick, ci, full, resumes, is_again };
+        let selection = Selection { quick, without_server, ci, full, resumes, is_again };
         match names.iter().find(|name| selection.steps().all(|step| step.name != **name)) {
             Some(name) => {
-                Err(format!("step: {name:?} has no part in {CI_OPTION}; omit the option"))
+                Err(format!("step: {name:?} has no part in {}; omit the option", options.join(" ")))
             }
             None => Ok(selection),
         }
     }
 
     pub(crate) fn steps(&self) -> impl Iterator<Item = &'static Step> {
-        [&self.quick, &self.ci, &self.full].into_iter().flatten().copied()
+        [&self.quick, &self.without_server, &self.ci, &self.full].into_iter().flatten().copied()
     }
 
     /// Returns whether an earlier result of a step, or of one of its parts, still counts.
@@ -105,6 +119,10 @@ mod tests {
     #[test]
     fn options_and_names_select_tiers() {
         assert_eq!(names("").unwrap(), "tests loom models servers");
+        assert_eq!(names("--without-server").unwrap(), "tests loom models");
+        assert!(
+            names("--without-server servers").is_err() && names("--without-server --ci").is_err()
+        );
         assert_eq!(names("models api").unwrap(), "models models api");
         assert_eq!(names("--ci models").unwrap(), "models");
         assert_eq!(names("models --all").unwrap(), "models models models");

@@ -3,13 +3,13 @@
 //! It passes, fails, or cannot run because a program is missing. A step that cannot run never
 //! counts as passed.
 
-use crate::ci_packages;
 use crate::commands::{BUILD, Line, QUORATE, run_line, shown};
 use crate::ignored_tests::IgnoredTests;
 use crate::jobs::{self, Job};
 use crate::passed::Passed;
 use crate::programs::Program;
 use crate::tally::{NotRun, Tally};
+use crate::test_targets::Build;
 
 /// A step, or the part of a step that belongs to one tier.
 pub(crate) struct Step {
@@ -27,8 +27,8 @@ pub(crate) enum Work {
     Parts(&'static [Line]),
     /// Builds the command, and runs these commands side by side.
     Jobs(&'static [Line]),
-    /// Like `Jobs`, with the command as the test command builds it.
-    UnoptimisedJobs(&'static [Line]),
+    /// Like `Jobs`, with the command as the step `tests` builds it in the first tier.
+    UnoptimisedJobs(Build, &'static [Line]),
     /// Checks models with these arguments. All properties must hold in all states. An interrupted
     /// run resumes after those that have passed.
     Models(&'static [&'static [&'static str]]),
@@ -89,7 +89,9 @@ impl Step {
             }
             Work::Parts(lines) => lines.iter().map(|line| part(line.words, line.environment)).sum(),
             Work::Jobs(lines) => after(self.build(), || jobs(lines)),
-            Work::UnoptimisedJobs(lines) => after(self.build_unoptimised(), || jobs(lines)),
+            Work::UnoptimisedJobs(build, lines) => {
+                after(build.cargo_test(self.name, &["--no-run", "--test=guide"]), || jobs(lines))
+            }
             Work::Models(models) => after(self.build(), || {
                 let check = |model: &&[&'static str]| [&[QUORATE, "check"], *model].concat();
                 models.iter().map(|model| part(&check(model), &[])).sum()
@@ -114,11 +116,6 @@ impl Step {
     /// Builds the command with optimisation.
     fn build(&self) -> Tally {
         run_line(self.name, BUILD.words, BUILD.environment)
-    }
-
-    /// Builds the command as the step `tests` of the test command does.
-    fn build_unoptimised(&self) -> Tally {
-        ci_packages::test_others(self.name, &["--no-run", "--test=guide"])
     }
 
     /// Returns the first program that is missing.

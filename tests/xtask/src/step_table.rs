@@ -47,9 +47,9 @@ pub(crate) fn table(rows: &[Row], elapsed_seconds: f64) -> String {
             Cost::Unknown => "not measured".to_owned(),
             Cost::Skipped => format!("in an earlier run; {AGAIN_OPTION} repeats it"),
         };
-        lines.push(format!("{name:12} {:10} {cost}", verdict(result)));
+        lines.push(format!("{name:14} {:10} {cost}", verdict(result)));
     }
-    lines.push(format!("{:23} {}", "elapsed", times(elapsed_seconds, total_cpu_seconds)));
+    lines.push(format!("{:25} {}", "elapsed", times(elapsed_seconds, total_cpu_seconds)));
     lines.join("\n")
 }
 
@@ -66,10 +66,10 @@ fn the_last_row_adds_the_cpu_times_of_this_run() {
         row("coq", 0, Cost::Skipped),
     ];
     let expected = [
-        "tests        passed        10.0 s     15.5 CPU s",
-        "lint         FAILED        11.0 s      4.0 CPU s",
-        "coq          passed     in an earlier run; --again repeats it",
-        "elapsed                    12.0 s     19.5 CPU s",
+        "tests          passed        10.0 s     15.5 CPU s",
+        "lint           FAILED        11.0 s      4.0 CPU s",
+        "coq            passed     in an earlier run; --again repeats it",
+        "elapsed                      12.0 s     19.5 CPU s",
     ];
     assert_eq!(table(&rows, 12.0), expected.join("\n"));
 }

@@ -4,11 +4,11 @@ use crate::lanes::{self, Scheduled};
 use crate::named_tests::{self, Filter, NAME_OPTION, PROGRAM_OPTION};
 use crate::passed::Passed;
 use crate::programs::WEB_ASSEMBLY;
-use crate::selection::{ALL_OPTION, CI_OPTION, Selection};
+use crate::selection::{ALL_OPTION, CI_OPTION, Selection, WITHOUT_SERVER_OPTION};
 use crate::step::Step;
 use crate::step_process::{self, Report};
 use crate::step_table::{Cost, Row, table, verdict};
-use crate::steps::{self, CI, FULL, QUICK};
+use crate::steps::{self, CI, FULL, QUICK, QUICK_WITHOUT_SERVER};
 use crate::tally::Tally;
 use crate::test_targets::Build;
 use crate::version::version;
@@ -31,6 +31,7 @@ struct Tier {
 }
 
 const FIRST: Tier = Tier { name: "first", steps: QUICK };
+const WITHOUT_SERVER: Tier = Tier { name: "first without server", steps: QUICK_WITHOUT_SERVER };
 const SECOND: Tier = Tier { name: "second", steps: CI };
 const THIRD: Tier = Tier { name: "third", steps: FULL };
 
@@ -47,7 +48,8 @@ fn run_named_tests(filter: &Filter, other_arguments: &[String]) -> u8 {
     let mut build = Build::Unoptimised;
     for argument in other_arguments {
         match argument.as_str() {
-            CI_OPTION => build = Build::Optimised,
+            CI_OPTION if build == Build::Unoptimised => build = Build::Optimised,
+            WITHOUT_SERVER_OPTION if build == Build::Unoptimised => build = Build::WithoutServer,
             "tests" => {}
             _ => {
                 return usage_error(&format!(
@@ -80,6 +82,7 @@ fn run_steps(arguments: &[String]) -> u8 {
     let begun = Instant::now();
     let runner = Runner { xtask, passed };
     let mut rows = runner.run_tier(&FIRST, vec![lanes::single(&selection.quick)]);
+    rows.extend(runner.run_tier(&WITHOUT_SERVER, vec![lanes::single(&selection.without_server)]));
     rows.extend(runner.run_tier(&SECOND, lanes::divide(&selection.ci)));
     rows.extend(runner.run_tier(&THIRD, vec![lanes::single(&selection.full)]));
     println!("\n{}\n", table(&rows, begun.elapsed().as_secs_f64()));
@@ -163,7 +166,8 @@ pub(crate) fn run_as_step(arguments: &[String]) -> u8 {
     let [tier_name, name, report, options @ ..] = arguments else {
         return usage_error(&format!("{STEP_COMMAND} is internal; use cargo xtask test STEP"));
     };
-    let tier = [FIRST, SECOND, THIRD].into_iter().find(|tier| tier.name == tier_name);
+    let tiers = [FIRST, WITHOUT_SERVER, SECOND, THIRD];
+    let tier = tiers.into_iter().find(|tier| tier.name == tier_name);
     let Some(step) = tier.and_then(|tier| tier.steps.iter().find(|step| step.name == name)) else {
         return usage_error(&format!("the {tier_name} tier has no step {name}"));
     };
@@ -198,9 +202,9 @@ pub(crate) fn install(arguments: &[String]) -> u8 {
     }
 }
 
-/// Selects steps from all tiers, unless `--ci` is given.
+/// Selects steps from all tiers, unless an option selects a tier.
 fn to_install(arguments: &[String]) -> Result<Selection, String> {
-    if arguments.iter().any(|word| word == CI_OPTION || word == ALL_OPTION) {
+    if arguments.iter().any(|word| word.starts_with('-')) {
         return Selection::parse(arguments);
     }
     Selection::parse(&[arguments, &[ALL_OPTION.into()]].concat())

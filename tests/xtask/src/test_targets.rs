@@ -4,8 +4,9 @@
 //! dependency from the selected packages, so a plain `--package` would compile most crates again.
 
 use crate::artifacts::{Artifacts, TestProgram};
-use crate::ci_packages;
-use crate::commands::{UNOPTIMISED, output};
+use crate::commands::{BUILD, UNOPTIMISED, output, run_line};
+use crate::tally::Tally;
+use crate::{ci_packages, full_server};
 use serde_json::Value;
 use std::process::Command;
 
@@ -37,6 +38,8 @@ pub(crate) struct Target {
 pub(crate) enum Build {
     /// That of the test command, without the [packages of CI](ci_packages).
     Unoptimised,
+    /// Like `Unoptimised`, without the [full server](full_server).
+    WithoutServer,
     /// That of the later tiers.
     Optimised,
     /// Like `Unoptimised`, with counters for coverage.
@@ -98,8 +101,30 @@ impl Build {
         self.run(self.workspace())
     }
 
+    /// Runs `cargo test` with these arguments on all packages of this build.
+    pub(crate) fn cargo_test(self, step: &str, arguments: &[&str]) -> Tally {
+        let packages = self.workspace();
+        let mut words = vec!["cargo", "test", "--locked"];
+        if self != Build::Optimised {
+            words.push(UNOPTIMISED);
+        }
+        words.extend(packages.iter().map(String::as_str));
+        words.extend(arguments);
+        run_line(step, &words, BUILD.environment)
+    }
+
     /// Builds the test programs of some targets.
     pub(crate) fn only(self, targets: &[&Target]) -> Result<Vec<TestProgram>, String> {
+        let mut programs = match self {
+            // A target that this build lacks must not bring the server back.
+            Build::WithoutServer => self.all()?,
+            _ => self.at_least(targets)?,
+        };
+        programs.retain(|program| targets.iter().any(|target| target.name == program.name));
+        Ok(programs)
+    }
+
+    fn at_least(self, targets: &[&Target]) -> Result<Vec<TestProgram>, String> {
         // `--lib` takes no name, so libraries are selected by package, in a separate command.
         let mut libraries = Vec::new();
         let mut others = Vec::new();
@@ -121,7 +146,6 @@ impl Build {
         if !others.is_empty() {
             programs.extend(self.run([self.workspace(), others].concat())?);
         }
-        programs.retain(|program| targets.iter().any(|target| target.name == program.name));
         Ok(programs)
     }
 
@@ -137,6 +161,7 @@ impl Build {
     fn workspace(self) -> Vec<String> {
         match self {
             Build::Unoptimised | Build::Instrumented => ci_packages::select_others(),
+            Build::WithoutServer => full_server::select_others(),
             Build::Optimised => vec!["--workspace".to_owned()],
         }
     }
@@ -144,7 +169,7 @@ impl Build {
     /// Returns packages that together give each dependency the features that it has in this build.
     fn with_all_features(self) -> &'static [&'static str] {
         match self {
-            Build::Unoptimised | Build::Instrumented => &["quorate"],
+            Build::Unoptimised | Build::WithoutServer | Build::Instrumented => &["quorate"],
             Build::Optimised => &["quorate", "quorate-distributed", "quorate-redis-crate"],
         }
     }

@@ -8,7 +8,7 @@ use super::connections::{Reply, Transport};
 use super::grpc::connect;
 use postcard::{take_from_bytes, to_allocvec};
 use quorate_kv::resp::Value;
-use quorate_support::Leader;
+use quorate_server_support::Leader;
 use std::time::Duration;
 
 /// The tags of the byte strings 1 and 2 of a request.

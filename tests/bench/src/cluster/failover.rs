@@ -15,7 +15,8 @@ use crate::figure::{Figure, Goal};
 use crate::summary::Summary;
 use quorate_kv::resp::Value;
 use quorate_peers::certificates::Certificates;
-use quorate_support::{Conditions, Process, Signal, signal};
+use quorate_server_support::Conditions;
+use quorate_support::{Process, Signal, signal};
 use std::path::Path;
 use std::time::{Duration, Instant};
 

@@ -3,7 +3,8 @@
 use super::load::{Data, SMALL, key_name};
 use super::servers::Servers;
 use quorate_kv::resp::{Value, write_array, write_bulk};
-use quorate_support::{Client, TIMEOUT};
+use quorate_server_support::Client;
+use quorate_support::TIMEOUT;
 use std::io::{self, Write};
 
 /// A store whose tree has several levels, so that it is expensive to copy a path.

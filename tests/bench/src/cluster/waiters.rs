@@ -5,7 +5,8 @@ use super::servers::{Options, Servers};
 use crate::figure::{Figure, Goal};
 use crate::summary::Summary;
 use quorate_kv::resp::Value;
-use quorate_support::{Client, TIMEOUT};
+use quorate_server_support::Client;
+use quorate_support::TIMEOUT;
 use std::path::Path;
 use std::time::{Duration, Instant};
 

@@ -3,7 +3,8 @@
 use crate::harness::HARNESS;
 use quorate_kv::resp::Value;
 use quorate_peers::certificates::FILES;
-use quorate_support::{Client, Cluster, Ports, Process, TIMEOUT, try_wait_for};
+use quorate_server_support::{Client, Cluster};
+use quorate_support::{Ports, Process, TIMEOUT, try_wait_for};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -2,7 +2,7 @@
 
 use super::greedy_clients::SHARED;
 use quorate_kv::resp::Value;
-use quorate_support::Client;
+use quorate_server_support::Client;
 use std::thread;
 use std::time::Duration;
 

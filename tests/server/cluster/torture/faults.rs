@@ -1,7 +1,8 @@
 //! The faults and their repair.
 
 use super::{ON_SMALL_DISK, Torture};
-use quorate_support::{Conditions, Process, Signal, signal, wait_until};
+use quorate_server_support::Conditions;
+use quorate_support::{Process, Signal, signal, wait_until};
 use std::fmt;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};

@@ -1,7 +1,7 @@
 //! Clients that send only legal commands, and take as much memory as they can.
 
 use quorate_kv::resp::{self, Value};
-use quorate_support::Client;
+use quorate_server_support::Client;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::thread;

@@ -12,7 +12,8 @@ use crate::memory::limited;
 use crate::observe::metrics;
 use crate::open_metrics::Metrics;
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Cluster, try_wait_for};
+use quorate_server_support::{Client, Cluster};
+use quorate_support::try_wait_for;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 

@@ -2,11 +2,11 @@
 
 use crate::client::Client;
 use crate::info::{Info, Leader, common_leader, info};
-use crate::ports::Ports;
-use crate::process::{Process, Signal, piped, signal};
 use crate::proxy::Links;
-use crate::wait::{TIMEOUT, or_panic, try_wait_for};
 use quorate_kv::resp::Value;
+use quorate_support::Ports;
+use quorate_support::{Process, Signal, piped, signal};
+use quorate_support::{TIMEOUT, or_panic, try_wait_for};
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
