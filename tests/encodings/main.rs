@@ -2,29 +2,27 @@
 //!
 //! The encoding of recordings is private, so `models/audit/recording/tests.rs` tests it.
 
+#[cfg(feature = "servers")]
 #[allow(dead_code, unreachable_pub, reason = "the tests only encode and decode")]
 #[path = "../../src/replica/peers/message.rs"]
 mod message;
+#[cfg(feature = "servers")]
 #[allow(dead_code, reason = "the module `message` needs it")]
 #[path = "../../src/replica/peers/rewrite.rs"]
 mod rewrite;
+#[cfg(feature = "servers")]
+mod server;
 mod values;
 
 use fastrand::Rng;
 use quorate_cluster::notation::Notation;
-use quorate_core::{
-    AbstractAction, Addresses, Configuration, Envelope, Founders, Index, Input, Log, LogId, Member,
-    Message, Parameters, ServerId, ServerSet, Snapshot, State, Write, step,
-};
+use quorate_core::{Addresses, Configuration, Founders, LogId, Member, ServerId, ServerSet, State};
 // The module `message` resolves these names in its own crate.
+#[cfg(feature = "servers")]
 use quorate_peers::{frame, handshake};
-use quorate_runtime::SnapshotStore;
-use quorate_wal::testing::{SimulatedFiles, alone};
-use quorate_wal::{Options, Owner, Wal};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
-use std::path::Path;
 use values::server;
 
 fn for_seeds(count: u64, mut test: impl FnMut(&mut Rng)) {
@@ -55,80 +53,6 @@ fn notation_returns_configurations() {
         let configuration = values::configuration(random);
         let read = Configuration::from_notation(&configuration.to_notation());
         assert_eq!(read.ok(), Some(configuration));
-    });
-}
-
-/// Returns a message as its receiver decodes it.
-fn transmitted(envelope: &Envelope<u64>) -> Envelope<u64> {
-    let (mut bytes, mut frames) = (Vec::new(), frame::Decoder::new(1 << 20));
-    message::encode(&mut bytes, 1 << 20, envelope).expect("encoded");
-    frames.feed(&bytes);
-    match message::decode(frames.next_frame().expect("intact").expect("whole")) {
-        Ok(message::Content::Packet(received)) => received,
-        _ => panic!("not decoded: {envelope:?}"),
-    }
-}
-
-#[test]
-fn wire_returns_messages() {
-    for_seeds(200, |random| {
-        for envelope in values::envelopes(random) {
-            assert_eq!(transmitted(&envelope), envelope);
-        }
-    });
-}
-
-const SEGMENTS: Options = Options { segment_bytes: 4096 };
-
-fn owner() -> Owner {
-    Owner { cluster: "orders".into(), server: server(1) }
-}
-
-fn open(files: &SimulatedFiles) -> (Wal<u64, SimulatedFiles>, quorate_wal::Recovered<u64>) {
-    Wal::open(files.clone(), Path::new("/n1"), &owner(), SEGMENTS).expect("opened")
-}
-
-/// Creates a write-ahead log that accepts writes.
-fn create(files: &SimulatedFiles) -> Wal<u64, SimulatedFiles> {
-    Wal::<u64, _>::init(files.clone(), Path::new("/n1"), &owner(), LogId(1), SEGMENTS)
-        .expect("new");
-    let (mut wal, _) = open(files);
-    wal.found(&alone(server(1), LogId(1))).expect("bootstrapped");
-    wal.start().expect("started");
-    wal
-}
-
-/// Returns the write that replaces a log by this one.
-fn installation(log: &Log<u64>) -> Write<u64> {
-    let term = log.last_position().term;
-    Write {
-        snapshot: Some(log.snapshot().clone()),
-        truncate_to: Index::ZERO,
-        entries: log.entries().to_vec(),
-        term,
-        voted_for: None,
-        action: AbstractAction::BumpTerm { server: server(1), term },
-    }
-}
-
-#[test]
-fn write_ahead_log_returns_installed_and_compacted_logs() {
-    let save = |wal: &Wal<u64, SimulatedFiles>, snapshot: &Snapshot| {
-        wal.snapshot_files().save(snapshot, 0, &mut |out| out.write_all(b"data")).expect("saved");
-    };
-    for_seeds(100, |random| {
-        let (files, mut log) = (SimulatedFiles::new(), values::log(random));
-        let mut wal = create(&files);
-        save(&wal, log.snapshot());
-        wal.append(&[installation(&log)]).expect("appended");
-        drop(wal);
-        let (mut wal, recovered) = open(&files);
-        assert_eq!(recovered.log, log);
-        log.compact(Index(random.u64(log.snapshot().last.index.next().0..=log.last_index().0)));
-        save(&wal, log.snapshot());
-        wal.record_snapshot(log.snapshot()).expect("recorded");
-        drop(wal);
-        assert_eq!(open(&files).1.log, log);
     });
 }
 
@@ -169,25 +93,6 @@ fn only_valid_sets_and_configurations_are_decoded() {
         }
     });
     assert!(joint_with_learners > 100 && refused > 100, "{joint_with_learners} and {refused}");
-}
-
-/// `Snapshot` has public fields and decodes from any of their values, so each reader checks it.
-#[test]
-fn snapshot_with_a_membership_after_its_end_is_refused() {
-    assert!(Snapshot::from_notation("3@2/4:{n1}").is_err());
-    let valid = Snapshot::from_notation("3@2/3:{n1}").expect("valid");
-    let (_, membership) = valid.membership.clone().expect("a membership");
-    let state = State::<u64>::new(server(1), membership.configuration);
-    let invalid = Snapshot { last: valid.last, membership: Some((Index(4), membership)) };
-    let mut wal = create(&SimulatedFiles::new());
-    for (snapshot, is_valid) in [(valid, true), (invalid, false)] {
-        assert_eq!(wal.append(&[installation(&Log::from(snapshot.clone()))]).is_ok(), is_valid);
-        assert_eq!(wal.record_snapshot(&snapshot).is_ok(), is_valid);
-        let (term, message) = (snapshot.last.term, Message::InstallSnapshot(snapshot));
-        let envelope = transmitted(&Envelope { from: server(2), to: server(1), term, message });
-        let (after, _) = step(&Parameters::default(), state.clone(), Input::Receive(envelope));
-        assert_eq!(after != state, is_valid);
-    }
 }
 
 #[test]
