@@ -1,4 +1,4 @@
-//! Builds the reply to `MEMBER LIST`, which [`quorate_kv::member_commands`] describes, and finds
+//! Builds the reply to `MEMBER LIST`, which [`quorate_kv::commands::members`] describes, and finds
 //! the client addresses of other servers.
 
 use quorate_core::ServerId;

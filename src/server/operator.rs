@@ -2,7 +2,7 @@
 //! transfers.
 //!
 //! The leader connects to a new server before it adds it. Each command therefore runs on its own
-//! thread, so that other clients do not wait for it. [`quorate_kv::member_commands`] describes
+//! thread, so that other clients do not wait for it. [`quorate_kv::commands::members`] describes
 //! commands and replies.
 
 use crate::clients::ClientRegistry;

@@ -1,20 +1,24 @@
 //! The table of client commands, and the function that parses a request with it.
 
-use crate::access::Right;
-use crate::connection_commands as connection;
-use crate::connection_state::{ConnectionState, Host};
-use crate::expiry_commands as expiry;
-use crate::parse::{self, Parsed, Problem, Typed, argument, shown};
-use crate::request::Question;
+use crate::connection::access::Right;
+use crate::connection::state::{ConnectionState, Host};
+use crate::connection::transaction::{NOT_ALLOWED, TransactionState};
+use crate::log::extension::Question;
+use crate::parsed::{self, Parsed, Problem, Typed, argument, shown};
 use crate::resp::{Request, Value};
-use crate::session_commands as session;
-use crate::set_command;
-use crate::transaction_state::{NOT_ALLOWED, TransactionState};
-use crate::transactions;
-use crate::{Command, Limits, Query, client_command, info, member_commands, scripts, subcommands};
+use crate::{Command, Limits, Query, scripts};
 use std::mem;
 
+mod client;
+mod connection;
 mod description;
+mod expiry;
+mod info;
+pub mod members;
+mod sessions;
+mod set;
+mod subcommands;
+mod transactions;
 
 /// A command that clients can send.
 pub struct ClientCommand {
@@ -96,21 +100,21 @@ const fn task(
 
 /// All commands. Frequent commands come first, because the search is linear.
 pub static COMMANDS: &[ClientCommand] = &[
-    read("get", 2, parse::get),
-    timed("set", -3, set_command::set),
-    write("del", -2, parse::del),
-    write("incr", 2, parse::incr),
-    read("mget", -2, parse::mget),
-    write("mset", -3, parse::mset),
-    read("exists", -2, parse::exists),
-    read("strlen", 2, parse::strlen),
-    write("setnx", 3, parse::setnx),
-    write("getset", 3, parse::getset),
-    write("incrby", 3, parse::incrby),
-    write("decr", 2, parse::decr),
-    write("decrby", 3, parse::decrby),
-    write("append", 3, parse::append),
-    write("delex", -2, parse::delex),
+    read("get", 2, parsed::get),
+    timed("set", -3, set::set),
+    write("del", -2, parsed::del),
+    write("incr", 2, parsed::incr),
+    read("mget", -2, parsed::mget),
+    write("mset", -3, parsed::mset),
+    read("exists", -2, parsed::exists),
+    read("strlen", 2, parsed::strlen),
+    write("setnx", 3, parsed::setnx),
+    write("getset", 3, parsed::getset),
+    write("incrby", 3, parsed::incrby),
+    write("decr", 2, parsed::decr),
+    write("decrby", 3, parsed::decrby),
+    write("append", 3, parsed::append),
+    write("delex", -2, parsed::delex),
     timed("expire", -3, expiry::expire),
     timed("pexpire", -3, expiry::pexpire),
     timed("expireat", -3, expiry::expireat),
@@ -126,7 +130,7 @@ pub static COMMANDS: &[ClientCommand] = &[
     ClientCommand { name: "once", arity: -5, parser: Parser::Once },
     task("evalsha", -3, scripts::evalsha),
     task("eval", -3, scripts::eval),
-    local("session", 1, session::register),
+    local("session", 1, sessions::register),
     local("multi", 1, transactions::multi),
     ClientCommand { name: "exec", arity: 1, parser: Parser::Exec },
     ClientCommand { name: "watch", arity: -2, parser: Parser::Watch },
@@ -134,16 +138,16 @@ pub static COMMANDS: &[ClientCommand] = &[
     local("discard", 1, transactions::discard),
     task("waitwatch", 2, transactions::waitwatch),
     task("script", -2, scripts::script),
-    write("unlink", -2, parse::del),
+    write("unlink", -2, parsed::del),
     timed("getdel", 2, expiry::getdel),
-    typed("type", 2, parse::key_type),
-    typed("flushdb", -1, parse::flushdb),
-    typed("flushall", -1, parse::flushdb),
+    typed("type", 2, parsed::key_type),
+    typed("flushdb", -1, parsed::flushdb),
+    typed("flushall", -1, parsed::flushdb),
     typed("time", 1, |_, _| Ok(Typed::Time)),
     typed("resettime", 1, expiry::resettime),
-    read("dbsize", 1, parse::dbsize),
-    read("keys", 2, parse::keys_command),
-    read("scan", -2, parse::scan),
+    read("dbsize", 1, parsed::dbsize),
+    read("keys", 2, parsed::keys_command),
+    read("scan", -2, parsed::scan),
     local("ping", -1, connection::ping),
     local("echo", 2, connection::echo),
     local("hello", -1, connection::hello),
@@ -151,15 +155,15 @@ pub static COMMANDS: &[ClientCommand] = &[
     local("reset", 1, connection::reset),
     local("auth", -2, connection::auth),
     local("select", 2, connection::select),
-    local("client", -2, client_command::client),
+    local("client", -2, client::client),
     local("readonly", 1, connection::readonly),
     local("readwrite", 1, connection::readwrite),
     local("command", -1, description::command),
     local("config", -2, connection::config),
     local("info", -1, info::info),
     local("role", 1, info::role),
-    task("member", -2, member_commands::member),
-    local("transfer", -1, member_commands::transfer),
+    task("member", -2, members::member),
+    local("transfer", -1, members::transfer),
 ];
 
 impl ClientCommand {
@@ -217,7 +221,7 @@ pub fn parse(
 fn seal(typed: Typed, now: u64) -> Parsed {
     match typed {
         Typed::Plain(parsed) => parsed,
-        Typed::Time => Parsed::Reply(parse::time_reply(now)),
+        Typed::Time => Parsed::Reply(parsed::time_reply(now)),
         Typed::Write(extension) => Parsed::Write(extension.at(now)),
         Typed::LoggedRead(command) => Parsed::Write(command),
         Typed::Read(mut question) => {
@@ -266,8 +270,8 @@ fn parse_in_transaction(
     host: &dyn Host,
     now: u64,
 ) -> Result<Typed, Problem> {
-    let is = |place, name| parse::is(argument(request, place), name);
-    if is(0, "exec") || (is(0, "once") && is(session::INNER, "exec")) {
+    let is = |place, name| parsed::is(argument(request, place), name);
+    if is(0, "exec") || (is(0, "once") && is(sessions::INNER, "exec")) {
         // An invalid EXEC ends the transaction, too.
         let parsed = parse_command(request, state, host, now);
         return parsed.inspect_err(|_| state.transaction = TransactionState::default());
@@ -320,7 +324,7 @@ fn parse_command(
         Parser::Read(parse) => parse(request, &state.limits).map(Parsed::Read),
         Parser::Write(parse) => parse(request, &state.limits).map(Parsed::Write),
         Parser::Timed(parse) => parse(request, &state.limits, now),
-        Parser::Once => session::once(request, |request| parse_write(request, state, now)),
+        Parser::Once => sessions::once(request, |request| parse_write(request, state, now)),
         Parser::Local(run) => run(state, request, host),
         Parser::Typed(parse) => return parse(request, &state.limits),
         Parser::Task(parse) => return parse(state, request, host),
@@ -342,7 +346,7 @@ fn check_database(command: &ClientCommand, state: &ConnectionState) -> Result<()
 /// Refuses an EXEC as Redis does, which also forgets the watched keys. Leaves the refusal of another
 /// command as it is.
 fn abort_exec(request: &Request<'_>, state: &mut ConnectionState, problem: Problem) -> Problem {
-    if !parse::is(argument(request, 0), "exec") {
+    if !parsed::is(argument(request, 0), "exec") {
         return problem;
     }
     state.transaction = TransactionState::default();
@@ -364,12 +368,12 @@ fn parse_write(
         Parser::Typed(parse) => parse(request, &state.limits)?,
         Parser::Exec => return Ok(transactions::take(state)?.into_command(now)),
         Parser::Read(_) | Parser::Once | Parser::Watch | Parser::Local(_) | Parser::Task(_) => {
-            return Err(session::NOT_A_WRITE);
+            return Err(sessions::NOT_A_WRITE);
         }
     };
     match seal(typed, now) {
         Parsed::Write(command) => Ok(command),
-        _ => Err(session::NOT_A_WRITE),
+        _ => Err(sessions::NOT_A_WRITE),
     }
 }
 
@@ -407,7 +411,7 @@ fn not_in_script(command: &ClientCommand) -> Problem {
 
 fn find_by_name(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
     let name = argument(request, 0);
-    let command = COMMANDS.iter().find(|command| parse::is(name, command.name));
+    let command = COMMANDS.iter().find(|command| parsed::is(name, command.name));
     command.ok_or_else(|| unknown_command(request))
 }
 
@@ -416,7 +420,7 @@ fn find(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
     let command = find_by_name(request)?;
     match command.accepts(request.len()) {
         true => Ok(command),
-        false => Err(parse::wrong_number(command.name)),
+        false => Err(parsed::wrong_number(command.name)),
     }
 }
 

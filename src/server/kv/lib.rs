@@ -20,51 +20,28 @@
 
 #![cfg_attr(doc, doc(hidden))]
 
-mod access;
-mod bytes;
-mod client_command;
-mod command;
 pub mod commands;
-mod connection_commands;
-mod connection_state;
-mod encoded;
-mod expiry_commands;
-mod info;
-mod limits;
+mod connection;
 mod log;
-pub mod member_commands;
-mod parse;
-mod pattern;
-mod reply;
-mod request;
+mod parsed;
 pub mod resp;
-mod script_command;
 pub mod scripts;
-mod session_commands;
-mod set_command;
 mod store;
-mod subcommands;
-mod thresholds;
-mod transaction_state;
-mod transactions;
-mod usage;
-pub mod versions;
-mod watch_state;
 
-pub use access::{Access, Right};
-pub use bytes::Bytes;
-pub use command::{Command, Condition, Deadline, DeadlineCondition, Expiry, MemberCommand, Query};
-pub use connection_state::{ConnectionState, Connections, Follower, Host, Info};
-pub use limits::Limits;
-pub use parse::Parsed;
-pub use reply::{Failure, Reply};
-pub use request::Stamp;
-pub use request::{Extension, Transaction};
-pub use store::Execution;
-pub use store::Store;
-pub use thresholds::Thresholds;
-pub use usage::{ClientTimes, Usage};
-pub use watch_state::Watched;
+pub use connection::access::{Access, Right};
+pub use connection::state::{ConnectionState, Connections, Follower, Host, Info};
+pub use connection::usage::{ClientTimes, Usage};
+pub use connection::watch::Watched;
+pub use log::bytes::Bytes;
+pub use log::command::{
+    Command, Condition, Deadline, DeadlineCondition, Expiry, MemberCommand, Query,
+};
+pub use log::extension::{Extension, Stamp, Transaction};
+pub use log::reply::{Failure, Reply};
+pub use log::versions;
+pub use parsed::Parsed;
+pub use parsed::limits::Limits;
+pub use store::{Execution, Store, Thresholds};
 
 /// The configuration for property tests, which generates the same cases in every run.
 #[cfg(test)]

@@ -19,12 +19,12 @@
 mod keys;
 mod workspace;
 
-pub use crate::script_command::{ScriptCall, ScriptCommand, ScriptSource};
+pub use crate::parsed::script::{ScriptCall, ScriptCommand, ScriptSource};
 pub use keys::written_keys;
 pub use workspace::{Halt, Workspace, Written};
 
-use crate::connection_state::{ConnectionState, Host};
-use crate::parse::{
+use crate::connection::state::{ConnectionState, Host};
+use crate::parsed::{
     self, NOT_AN_INTEGER, Parsed, Problem, Typed, argument, is, shown, wrong_number,
 };
 use crate::resp::{Request, parse_integer};
@@ -68,10 +68,10 @@ fn call(source: ScriptSource, request: &Request<'_>, limits: Limits) -> Result<T
     }
     let mut words = request.iter().skip(3).map(Bytes::from);
     let (keys, arguments) = (Vec::from_iter(words.by_ref().take(count)), words.collect());
-    keys.iter().try_for_each(|key| parse::check_length("key", key.len(), limits.key))?;
+    keys.iter().try_for_each(|key| parsed::check_length("key", key.len(), limits.key))?;
     let size = keys.iter().map(|key| key.len()).sum();
     // The reads name each key three times, and must fit into a frame.
-    parse::check_length("list of keys", size, limits.command / 4)?;
+    parsed::check_length("list of keys", size, limits.command / 4)?;
     Ok(Typed::Plain(Parsed::Script(ScriptCommand::Call(ScriptCall {
         source,
         keys,
@@ -103,7 +103,7 @@ pub(crate) fn script(
 }
 
 fn text(bytes: &[u8]) -> Result<Vec<u8>, Problem> {
-    parse::check_length("script", bytes.len(), MAX_TEXT).map(|()| bytes.to_vec())
+    parsed::check_length("script", bytes.len(), MAX_TEXT).map(|()| bytes.to_vec())
 }
 
 /// A longer word stays too long to name a script.

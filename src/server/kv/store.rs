@@ -7,9 +7,7 @@
 //! An expired key becomes invisible immediately. Its memory is freed later, incrementally.
 
 use crate::resp::parse_integer;
-use crate::{
-    Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Failure, Reply, Thresholds,
-};
+use crate::{Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Failure, Reply};
 use buckets::bucket;
 use deadlines::Deadlines;
 use queries::View;
@@ -19,6 +17,7 @@ use tree::Tree;
 use watches::Tracking;
 
 pub use extensions::Execution;
+pub use thresholds::Thresholds;
 
 /// The maximum number of expired keys that a command other than [`Command::Expire`] frees. Each
 /// adds at most one key with a deadline, so expired keys cannot accumulate.
@@ -346,6 +345,7 @@ mod deadlines;
 mod extensions;
 mod footprint;
 mod parts;
+pub(crate) mod pattern;
 mod queries;
 mod removals;
 mod reply_sizes;
@@ -353,5 +353,6 @@ mod snapshot;
 mod step_replies;
 #[cfg(test)]
 mod tests;
+mod thresholds;
 mod tree;
 mod watches;

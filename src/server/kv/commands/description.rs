@@ -1,12 +1,11 @@
 //! COMMAND, which describes the commands to libraries, proxies and redis-cli.
 
-use super::{COMMANDS, ClientCommand};
-use crate::connection_state::{ConnectionState, Host};
-use crate::parse::{Parsed, Problem, SYNTAX, argument, is};
+use super::sessions::INNER;
+use super::subcommands::{self, Subcommand};
+use super::{COMMANDS, ClientCommand, client, connection};
+use crate::connection::state::{ConnectionState, Host};
+use crate::parsed::{Parsed, Problem, SYNTAX, argument, is};
 use crate::resp::{Request, Value, parse_integer};
-use crate::session_commands::INNER;
-use crate::subcommands::{self, Subcommand};
-use crate::{client_command, connection_commands};
 
 type Result<T = Value> = std::result::Result<T, Problem>;
 
@@ -210,9 +209,9 @@ fn docs(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result 
 fn info(request: &Request<'_>) -> Result {
     let entry = |(command, Row(name, flags, keys, ..)): Described| {
         let table = match *name {
-            "client" => client_command::SUBCOMMANDS,
+            "client" => client::SUBCOMMANDS,
             "command" => SUBCOMMANDS,
-            "config" => connection_commands::CONFIG,
+            "config" => connection::CONFIG,
             _ => &[],
         };
         let part = |(part, arity): (&str, i32)| {

@@ -3,7 +3,7 @@
 //! Such a *carried read* is a transaction with one step, so it needs no format of its own. A
 //! client's transaction without writes reaches the log only in ONCE, or with thousands of keys.
 
-use crate::request::{Answer, Step, StepReply};
+use crate::log::extension::{Answer, Step, StepReply};
 use crate::{Command, Extension, Query, Reply, Transaction};
 
 /// The first bytes of a transaction that watches nothing, and has one step, which reads.

@@ -17,9 +17,9 @@
 //! A leader *prepares* each command for the log, and a server *finishes* each reply. Neither
 //! operation decodes a transaction.
 
-use crate::command::{MAX_LISTED, MAX_SCANNED};
-use crate::encoded::{ListReader, ListWriter};
-use crate::request::{Answer, Marked, Question, Step, StepReply, Transaction};
+use crate::log::command::{MAX_LISTED, MAX_SCANNED};
+use crate::log::encoded::{ListReader, ListWriter};
+use crate::log::extension::{Answer, Marked, Question, Step, StepReply, Transaction};
 use crate::resp::{self, Protocol, Value};
 use crate::versions;
 use crate::{Bytes, Command, ConnectionState, Expiry, Extension, Failure, Query, Reply, Stamp};

@@ -15,9 +15,9 @@ mod execution;
 
 pub use execution::{Halt, Written};
 
-use crate::request::{Answer, Guard, Question, Step, StepReply};
+use crate::connection::watch::{WatchState, Watched};
+use crate::log::extension::{Answer, Guard, Question, Step, StepReply};
 use crate::resp::Value;
-use crate::watch_state::{WatchState, Watched};
 use crate::{
     Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Extension, Query, Reply, Stamp,
     Store, Transaction,

@@ -5,7 +5,7 @@
 
 use super::Store;
 use super::parts::Parts;
-use crate::request::Step;
+use crate::log::extension::Step;
 use crate::{Bytes, Command};
 
 /// An upper bound on the memory of a key besides its name and value, in bytes: a place in a tree,

@@ -2,7 +2,7 @@
 
 use super::Store;
 use super::queries::View;
-use crate::request::{Answer, Question, Step, StepReply};
+use crate::log::extension::{Answer, Question, Step, StepReply};
 use crate::{Bytes, Command, Query, Reply};
 
 /// A query that is being answered. Each call does one slice of the work.

@@ -1,11 +1,11 @@
 //! Answers queries, and tells when an answer depends on the time.
 
+use super::pattern::matches_in;
 use super::step_replies::StepReplies;
 use super::watches::Tracking;
 use super::{Place, Store, count, value};
-use crate::command::{MAX_LISTED, MAX_SCANNED};
-use crate::pattern::matches_in;
-use crate::request::{Answer, Guard, Question, Step, StepReply};
+use crate::log::command::{MAX_LISTED, MAX_SCANNED};
+use crate::log::extension::{Answer, Guard, Question, Step, StepReply};
 use crate::{Bytes, Command, Extension, Failure, Query, Reply, Transaction};
 
 /// The size of keys at which a SCAN ends early, in bytes.

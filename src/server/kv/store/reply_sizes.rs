@@ -3,7 +3,7 @@
 //! A write cannot be repeated, so the memory for its reply must be reserved before it takes effect.
 
 use super::Store;
-use crate::request::{MAX_STORE_REPLY, Step};
+use crate::log::extension::{MAX_STORE_REPLY, Step};
 use crate::versions;
 use crate::{Bytes, Command, Query};
 

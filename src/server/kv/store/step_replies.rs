@@ -1,8 +1,8 @@
 //! Collects the replies to the steps of a transaction, up to their maximum size.
 
 use crate::Reply;
-use crate::encoded::ListWriter;
-use crate::request::{MAX_STORE_REPLY, StepReply};
+use crate::log::encoded::ListWriter;
+use crate::log::extension::{MAX_STORE_REPLY, StepReply};
 use postcard::ser_flavors::Size;
 
 /// The replies so far.

@@ -1,7 +1,7 @@
 use super::queries::MAX_RETURNED;
 use super::*;
 use crate::Query;
-use crate::command::{MAX_LISTED, MAX_SCANNED};
+use crate::log::command::{MAX_LISTED, MAX_SCANNED};
 use proptest::prelude::*;
 
 fn set(condition: Condition, get: bool) -> Command {

@@ -17,7 +17,7 @@
 use super::buckets::{Changes, bucket};
 use super::removals::{Generations, Removals};
 use super::{Place, Store, Stored, hash_of};
-use crate::request::{Answer, Guard, Marks};
+use crate::log::extension::{Answer, Guard, Marks};
 use crate::{Bytes, Transaction, Watched};
 
 /// The number of keys up to which FLUSHDB records each removal. It is part of the meaning of the

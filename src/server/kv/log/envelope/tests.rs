@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::Transaction;
-use crate::request::{Guard, Marks, Step, StepReply};
+use crate::log::extension::{Guard, Marks, Step, StepReply};
 
 fn transaction() -> Transaction {
     Transaction { watched: vec![(300, 7)], steps: vec![Step::Type("k".into())] }

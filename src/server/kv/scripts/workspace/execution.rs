@@ -4,12 +4,12 @@
 
 use super::{DEADLINE_TOLERANCE, TIME_TOLERANCE, Workspace, set};
 use crate::commands::{check_in_script, parse_in_script};
-use crate::parse::{
+use crate::log::extension::Question;
+use crate::parsed::script::ScriptCall;
+use crate::parsed::{
     NOT_AN_INTEGER, Parsed, Problem, Typed, check_length, shown, time_reply, wrong_number,
 };
-use crate::request::Question;
 use crate::resp::{Request, Value, parse_integer};
-use crate::script_command::ScriptCall;
 use crate::scripts::keys::{read_keys, written_keys};
 use crate::{Bytes, Command, DeadlineCondition, Expiry, Failure, Query, Reply};
 use std::mem;

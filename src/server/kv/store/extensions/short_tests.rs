@@ -1,7 +1,7 @@
 //! Tests which transactions are short, and that applying them in place changes no result.
 
 use super::{KEY_REPLY, MAX_SHORT_KEYS};
-use crate::request::{Answer, Guard, MAX_STORE_REPLY, Step};
+use crate::log::extension::{Answer, Guard, MAX_STORE_REPLY, Step};
 use crate::store::Place;
 use crate::store::tests::{expiring, key, store_of};
 use crate::{

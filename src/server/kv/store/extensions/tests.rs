@@ -1,6 +1,6 @@
 //! Tests slices, the two times of a stamp, and refusals.
 
-use crate::request::{Answer, Guard, MAX_STORE_REPLY, Step, StepReply};
+use crate::log::extension::{Answer, Guard, MAX_STORE_REPLY, Step, StepReply};
 use crate::store::tests::{expiring, key, store_of};
 use crate::store::watches::Tracking;
 use crate::{Command, Expiry, Extension, Query, Reply, Stamp, Store, Thresholds, Transaction};

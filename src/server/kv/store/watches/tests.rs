@@ -1,7 +1,7 @@
 //! Tests WATCH at cluster version 3, also against a model that notifies each watcher.
 
 use super::{MAX_RECORDED, Tracking, hash_of};
-use crate::request::{Answer, Guard, Question};
+use crate::log::extension::{Answer, Guard, Question};
 use crate::store::tests::{expiring, key};
 use crate::{
     Bytes, Command, DeadlineCondition, Expiry, Extension, Query, Store, Thresholds, Transaction,

@@ -7,13 +7,13 @@
 //! WATCH is a linearizable read of a *mark* for each key, which EXEC carries back. The mark lets
 //! the store tell whether the key has changed since: see `store::watches`.
 
-use crate::connection_state::{ConnectionState, Host};
-use crate::encoded::ListWriter;
-use crate::parse::{self, NOT_AN_INTEGER, Parsed, Problem, Typed};
-use crate::request::{Marked, Question};
+use crate::connection::state::{ConnectionState, Host};
+use crate::connection::transaction::{Queue, TransactionState};
+use crate::connection::watch::{WatchState, Watched};
+use crate::log::encoded::ListWriter;
+use crate::log::extension::{Marked, Question};
+use crate::parsed::{self, NOT_AN_INTEGER, Parsed, Problem, Typed};
 use crate::resp::{Protocol, Request, Value, parse_integer};
-use crate::transaction_state::{Queue, TransactionState};
-use crate::watch_state::{WatchState, Watched};
 use crate::{Command, Transaction};
 use std::mem;
 use std::time::Duration;
@@ -111,7 +111,7 @@ pub(crate) fn watch(state: &mut ConnectionState, request: &Request<'_>) -> Resul
         return Err("ERR WATCH inside MULTI is not allowed".into());
     }
     let watches = &mut state.transaction.watches;
-    let keys = parse::keys(request, &state.limits).inspect_err(|_| watches.refuse())?;
+    let keys = parsed::keys(request, &state.limits).inspect_err(|_| watches.refuse())?;
     watches.on_request(&keys);
     Ok(Typed::Read(Question::Watch(keys)))
 }
@@ -131,7 +131,7 @@ pub(crate) fn waitwatch(
     request: &Request<'_>,
     _: &dyn Host,
 ) -> Result<Typed, Problem> {
-    match parse_integer(parse::argument(request, 1)).ok_or(NOT_AN_INTEGER)? {
+    match parse_integer(parsed::argument(request, 1)).ok_or(NOT_AN_INTEGER)? {
         time @ 1..=MAX_WAIT => {
             Ok(Typed::Plain(Parsed::Wait(Duration::from_millis(time.unsigned_abs()))))
         }

@@ -1,7 +1,7 @@
 //! Commands with subcommands, such as `CLIENT ID`. Dispatch, HELP and COMMAND use the same table.
 
-use crate::connection_state::{ConnectionState, Host};
-use crate::parse::{Parsed, Problem, argument, is, shown, wrong_number};
+use crate::connection::state::{ConnectionState, Host};
+use crate::parsed::{Parsed, Problem, argument, is, shown, wrong_number};
 use crate::resp::{Request, Value};
 
 type Run = fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Value, Problem>;

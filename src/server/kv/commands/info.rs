@@ -4,10 +4,10 @@
 //! Redis: the leader is the `master`, a follower is a `slave`, and a log index is an `offset`.
 //! Everything without a Redis counterpart has its own section.
 
-use crate::connection_state::{ConnectionState, Follower, Host, Info};
-use crate::parse::{Parsed, Problem, is};
+use crate::connection::state::{ConnectionState, Follower, Host, Info};
+use crate::connection::usage::Usage;
+use crate::parsed::{Parsed, Problem, is};
 use crate::resp::{Request, Value};
-use crate::usage::Usage;
 
 /// The Redis version whose replies the store imitates.
 pub(crate) const REDIS_VERSION: &str = "7.0.0";

@@ -5,8 +5,8 @@
 //! itself, because client libraries resend the same bytes on a new connection.
 
 use crate::Command;
-use crate::connection_state::{ConnectionState, Host};
-use crate::parse::{NOT_AN_INTEGER, Parsed, Problem, argument};
+use crate::connection::state::{ConnectionState, Host};
+use crate::parsed::{NOT_AN_INTEGER, Parsed, Problem, argument};
 use crate::resp::{Request, parse_integer};
 
 /// The position of the command inside ONCE.

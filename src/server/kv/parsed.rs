@@ -2,13 +2,16 @@
 //!
 //! Each parser is called with a valid number of arguments, and words its errors as Redis does.
 
-use crate::pattern::MAX_PATTERN;
-use crate::request::Question;
+use crate::log::extension::Question;
 use crate::resp::{Request, Value, parse_integer};
-use crate::script_command::ScriptCommand;
+use crate::store::pattern::MAX_PATTERN;
 use crate::{Bytes, Command, Condition, Extension, Limits, MemberCommand, Query};
+use script::ScriptCommand;
 use std::borrow::Cow;
 use std::time::Duration;
+
+pub(crate) mod limits;
+pub(crate) mod script;
 
 /// A parsed request.
 #[derive(Clone, PartialEq, Debug)]

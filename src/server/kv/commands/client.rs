@@ -1,9 +1,9 @@
 //! CLIENT, which names and lists connections.
 
-use crate::connection_state::{ConnectionState, Host};
-use crate::parse::{Parsed, Problem, SYNTAX, argument, is, shown};
+use super::subcommands::{self, Subcommand};
+use crate::connection::state::{ConnectionState, Host};
+use crate::parsed::{Parsed, Problem, SYNTAX, argument, is, shown};
 use crate::resp::{Request, Value, parse_integer};
-use crate::subcommands::{self, Subcommand};
 use std::collections::BTreeSet;
 
 type Result<T = Value> = std::result::Result<T, Problem>;

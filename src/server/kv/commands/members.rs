@@ -52,9 +52,9 @@
 //! connections, the line ends with `other_peers=` or `other_clients=` and a list with commas. Later
 //! versions may add words at the end of a line.
 
-use crate::command::MemberCommand;
-use crate::connection_state::{ConnectionState, Host};
-use crate::parse::{Parsed, Problem, Typed, argument, is, shown, wrong_number};
+use crate::connection::state::{ConnectionState, Host};
+use crate::log::command::MemberCommand;
+use crate::parsed::{Parsed, Problem, Typed, argument, is, shown, wrong_number};
 use crate::resp::{Request, Value};
 
 const USAGE: &str = "ERR MEMBER: expected LIST, ADD 4=HOST:PORT, PROMOTE 4, REPLACE 3 4=HOST:PORT, \

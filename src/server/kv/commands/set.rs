@@ -1,7 +1,7 @@
 //! Parses SET and its options.
 
-use crate::expiry_commands::{deadline, unit};
-use crate::parse::{Parsed, Problem, SYNTAX, argument, fits, is, key, value};
+use super::expiry::{deadline, unit};
+use crate::parsed::{Parsed, Problem, SYNTAX, argument, fits, is, key, value};
 use crate::resp::Request;
 use crate::{Command, Condition, Limits};
 

@@ -3,7 +3,7 @@
 //! Most functions take the server's clock, because servers compare deadlines only with timestamps
 //! that commands carry.
 
-use crate::parse::{Parsed, Problem, SYNTAX, Typed, argument, integer, is, key, shown, value};
+use crate::parsed::{Parsed, Problem, SYNTAX, Typed, argument, integer, is, key, shown, value};
 use crate::resp::Request;
 use crate::{Command, Condition, Deadline, DeadlineCondition, Expiry, Extension, Limits, Query};
 

@@ -1,13 +1,13 @@
 //! Commands that concern the connection or the server, and never touch the store.
 
-use crate::access::Access;
-use crate::client_command::{checked_name, id};
-use crate::connection_state::{ConnectionState, Host};
-use crate::info::REDIS_VERSION;
-use crate::parse::{NOT_AN_INTEGER, Parsed, Problem, SYNTAX, argument, is, shown, wrong_number};
-use crate::pattern::matches;
+use super::client::{checked_name, id};
+use super::info::REDIS_VERSION;
+use super::subcommands::{self, Subcommand};
+use crate::connection::access::Access;
+use crate::connection::state::{ConnectionState, Host};
+use crate::parsed::{NOT_AN_INTEGER, Parsed, Problem, SYNTAX, argument, is, shown, wrong_number};
 use crate::resp::{Protocol, Request, Value, parse_integer};
-use crate::subcommands::{self, Subcommand};
+use crate::store::pattern::matches;
 
 type Result = std::result::Result<Parsed, Problem>;
 

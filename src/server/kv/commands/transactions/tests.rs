@@ -1,7 +1,7 @@
 //! Tests transactions and the other extensions, from the bytes of a request to those of its reply.
 
 use crate::commands::parse;
-use crate::request::{Answer, Guard};
+use crate::log::extension::{Answer, Guard};
 use crate::resp::{self, Requests};
 use crate::{
     Command, ConnectionState, Failure, Host, Info, Limits, Parsed, Reply, Right, Stamp, Store,

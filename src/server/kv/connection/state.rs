@@ -1,10 +1,10 @@
 //! The state of one client connection, and its view of the server.
 
 use crate::Limits;
-use crate::access::{Access, Right};
+use crate::connection::access::{Access, Right};
+use crate::connection::transaction::TransactionState;
+use crate::connection::usage::{ClientTimes, Usage};
 use crate::resp::Protocol;
-use crate::transaction_state::TransactionState;
-use crate::usage::{ClientTimes, Usage};
 
 /// The state of one connection.
 #[derive(Clone, PartialEq, Eq, Debug)]

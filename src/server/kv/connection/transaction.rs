@@ -1,9 +1,9 @@
 //! The commands that a connection has queued after MULTI, and the keys that it watches.
 
-use crate::parse::{Parsed, Problem, Typed, check_length, time_reply};
-use crate::request::{Question, Step};
+use crate::connection::watch::WatchState;
+use crate::log::extension::{Question, Step};
+use crate::parsed::{Parsed, Problem, Typed, check_length, time_reply};
 use crate::resp::{Protocol, Value};
-use crate::watch_state::WatchState;
 use crate::{Extension, Query};
 
 pub(crate) const NOT_ALLOWED: Problem =

@@ -9,7 +9,7 @@
 //! A connection may watch any number of keys, but EXEC must fit into a log entry. So it keeps the
 //! first keys whole and the others as hashes. If even those do not fit, EXEC watches the whole store.
 
-use crate::request::{Answer, Guard, Marked, Marks};
+use crate::log::extension::{Answer, Guard, Marked, Marks};
 use crate::store::hash_of;
 use crate::{Bytes, Query, Transaction};
 use postcard::ser_flavors::Size;
