@@ -1,4 +1,4 @@
-//! The direction of imports between the modules of the command, the runtime and the simulation.
+//! The direction of imports between the modules of a crate.
 
 use crate::cycles::imports;
 use crate::source::{File, line_of};
@@ -18,7 +18,7 @@ struct Layers {
     remedy: &'static str,
 }
 
-const TABLE: [Layers; 3] = [
+const TABLE: [Layers; 4] = [
     Layers {
         folder: "src/cli/",
         order: &["shell", "verify", "operate", "mod"],
@@ -51,6 +51,14 @@ const TABLE: [Layers; 3] = [
         is_complete: true,
         exempts_tests: true,
         remedy: "pass the value in",
+    },
+    Layers {
+        folder: "src/server/kv/",
+        order: &["resp", "log", "store", "parsed", "connection", "commands", "scripts", "lib"],
+        forbidden: &[],
+        is_complete: true,
+        exempts_tests: true,
+        remedy: "move the item to the earlier module, or its user to the later one",
     },
     Layers {
         folder: "models/server/simulation/",

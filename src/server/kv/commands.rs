@@ -1,20 +1,45 @@
 //! The table of client commands, and the function that parses a request with it.
+//!
+//! Each row of [`COMMANDS`] names a parser. A parser is called with a valid number of arguments,
+//! and words its errors as Redis does. A command that does not need the store is answered at once.
+//!
+//! | part | commands |
+//! |---|---|
+//! | `keyspace` | GET, DEL, INCR, SCAN and the other commands on keys |
+//! | `set` | SET and its options |
+//! | `expiry` | EXPIRE, TTL and the other commands about deadlines |
+//! | `transactions` | MULTI, EXEC, DISCARD, WATCH, UNWATCH and WAITWATCH |
+//! | `sessions` | SESSION and ONCE |
+//! | `scripts` | EVAL, EVALSHA and SCRIPT |
+//! | `connection` | HELLO, AUTH, PING, CONFIG and others that never touch the store |
+//! | `client` | CLIENT |
+//! | `info` | INFO and ROLE |
+//! | `description` | COMMAND |
+//! | [`members`] | MEMBER and TRANSFER |
+//!
+//! The parsers share `arguments`, which reads keys, values and integers, and `subcommands`.
 
 use crate::connection::access::Right;
-use crate::connection::state::{ConnectionState, Host};
+use crate::connection::host::Host;
+use crate::connection::state::ConnectionState;
 use crate::connection::transaction::{NOT_ALLOWED, TransactionState};
 use crate::log::extension::Question;
-use crate::parsed::{self, Parsed, Problem, Typed, argument, shown};
+use crate::parsed::problem::{Problem, shown, wrong_number};
+use crate::parsed::{Parsed, Typed, time_reply};
 use crate::resp::{Request, Value};
-use crate::{Command, Limits, Query, scripts};
+use crate::{Command, Limits, Query};
+use arguments::argument;
 use std::mem;
 
+mod arguments;
 mod client;
 mod connection;
 mod description;
 mod expiry;
 mod info;
+mod keyspace;
 pub mod members;
+mod scripts;
 mod sessions;
 mod set;
 mod subcommands;
@@ -100,21 +125,21 @@ const fn task(
 
 /// All commands. Frequent commands come first, because the search is linear.
 pub static COMMANDS: &[ClientCommand] = &[
-    read("get", 2, parsed::get),
+    read("get", 2, keyspace::get),
     timed("set", -3, set::set),
-    write("del", -2, parsed::del),
-    write("incr", 2, parsed::incr),
-    read("mget", -2, parsed::mget),
-    write("mset", -3, parsed::mset),
-    read("exists", -2, parsed::exists),
-    read("strlen", 2, parsed::strlen),
-    write("setnx", 3, parsed::setnx),
-    write("getset", 3, parsed::getset),
-    write("incrby", 3, parsed::incrby),
-    write("decr", 2, parsed::decr),
-    write("decrby", 3, parsed::decrby),
-    write("append", 3, parsed::append),
-    write("delex", -2, parsed::delex),
+    write("del", -2, keyspace::del),
+    write("incr", 2, keyspace::incr),
+    read("mget", -2, keyspace::mget),
+    write("mset", -3, keyspace::mset),
+    read("exists", -2, keyspace::exists),
+    read("strlen", 2, keyspace::strlen),
+    write("setnx", 3, keyspace::setnx),
+    write("getset", 3, keyspace::getset),
+    write("incrby", 3, keyspace::incrby),
+    write("decr", 2, keyspace::decr),
+    write("decrby", 3, keyspace::decrby),
+    write("append", 3, keyspace::append),
+    write("delex", -2, keyspace::delex),
     timed("expire", -3, expiry::expire),
     timed("pexpire", -3, expiry::pexpire),
     timed("expireat", -3, expiry::expireat),
@@ -138,16 +163,16 @@ pub static COMMANDS: &[ClientCommand] = &[
     local("discard", 1, transactions::discard),
     task("waitwatch", 2, transactions::waitwatch),
     task("script", -2, scripts::script),
-    write("unlink", -2, parsed::del),
+    write("unlink", -2, keyspace::del),
     timed("getdel", 2, expiry::getdel),
-    typed("type", 2, parsed::key_type),
-    typed("flushdb", -1, parsed::flushdb),
-    typed("flushall", -1, parsed::flushdb),
+    typed("type", 2, keyspace::key_type),
+    typed("flushdb", -1, keyspace::flushdb),
+    typed("flushall", -1, keyspace::flushdb),
     typed("time", 1, |_, _| Ok(Typed::Time)),
     typed("resettime", 1, expiry::resettime),
-    read("dbsize", 1, parsed::dbsize),
-    read("keys", 2, parsed::keys_command),
-    read("scan", -2, parsed::scan),
+    read("dbsize", 1, keyspace::dbsize),
+    read("keys", 2, keyspace::keys_command),
+    read("scan", -2, keyspace::scan),
     local("ping", -1, connection::ping),
     local("echo", 2, connection::echo),
     local("hello", -1, connection::hello),
@@ -221,7 +246,7 @@ pub fn parse(
 fn seal(typed: Typed, now: u64) -> Parsed {
     match typed {
         Typed::Plain(parsed) => parsed,
-        Typed::Time => Parsed::Reply(parsed::time_reply(now)),
+        Typed::Time => Parsed::Reply(time_reply(now)),
         Typed::Write(extension) => Parsed::Write(extension.at(now)),
         Typed::LoggedRead(command) => Parsed::Write(command),
         Typed::Read(mut question) => {
@@ -270,7 +295,7 @@ fn parse_in_transaction(
     host: &dyn Host,
     now: u64,
 ) -> Result<Typed, Problem> {
-    let is = |place, name| parsed::is(argument(request, place), name);
+    let is = |place, name| arguments::is(argument(request, place), name);
     if is(0, "exec") || (is(0, "once") && is(sessions::INNER, "exec")) {
         // An invalid EXEC ends the transaction, too.
         let parsed = parse_command(request, state, host, now);
@@ -346,7 +371,7 @@ fn check_database(command: &ClientCommand, state: &ConnectionState) -> Result<()
 /// Refuses an EXEC as Redis does, which also forgets the watched keys. Leaves the refusal of another
 /// command as it is.
 fn abort_exec(request: &Request<'_>, state: &mut ConnectionState, problem: Problem) -> Problem {
-    if !parsed::is(argument(request, 0), "exec") {
+    if !arguments::is(argument(request, 0), "exec") {
         return problem;
     }
     state.transaction = TransactionState::default();
@@ -411,7 +436,7 @@ fn not_in_script(command: &ClientCommand) -> Problem {
 
 fn find_by_name(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
     let name = argument(request, 0);
-    let command = COMMANDS.iter().find(|command| parsed::is(name, command.name));
+    let command = COMMANDS.iter().find(|command| arguments::is(name, command.name));
     command.ok_or_else(|| unknown_command(request))
 }
 
@@ -420,7 +445,7 @@ fn find(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
     let command = find_by_name(request)?;
     match command.accepts(request.len()) {
         true => Ok(command),
-        false => Err(parsed::wrong_number(command.name)),
+        false => Err(wrong_number(command.name)),
     }
 }
 

@@ -5,15 +5,22 @@
 //!
 //! This crate is a part of `quorate serve`, so its items are documented only in the source.
 //!
-//! # Reading order
-//! 1. `Command`, `Query` and `Reply`: the requests to the store and its replies.
-//!    `Extension`: transactions and further commands, which `log` encodes inside them.
-//! 2. `Store`: their effects.
-//! 3. `resp`: the Redis wire protocol.
-//! 4. `commands`: the client commands. `member_commands`: membership changes and leadership
-//!    transfers. `ConnectionState`: the state of one connection. `Access`: its rights.
-//! 5. `scripts`: the commands for Lua scripts, and the private copy of the keys on which a script
-//!    runs. The interpreter is in `quorate-server`.
+//! # Modules
+//! Each module imports only those above it.
+//!
+//! | module | content |
+//! |---|---|
+//! | `resp` | RESP, the Redis wire protocol |
+//! | `log` | `Command`, `Query` and `Reply`, and their encoding in logs and between servers |
+//! | `store` | `Store`: the effect of each command, and snapshots |
+//! | `parsed` | `Parsed`: a client's request after parsing |
+//! | `connection` | `ConnectionState`: the login, the open transaction and the watched keys of a client |
+//! | `commands` | the table of Redis commands, and their parsers |
+//! | `scripts` | the private copy of the keys on which a Lua script runs |
+//!
+//! A write takes this path: `resp::Requests` reads it from the client's bytes, and
+//! `commands::parse` turns it into a `Command`. Once the server has replicated that command,
+//! `Store::apply` returns a `Reply`, and `Reply::write` encodes it for the client.
 //!
 //! # Limitations
 //! - All values are strings.
@@ -29,18 +36,18 @@ pub mod scripts;
 mod store;
 
 pub use connection::access::{Access, Right};
-pub use connection::state::{ConnectionState, Connections, Follower, Host, Info};
+pub use connection::host::{Connections, Follower, Host, Info};
+pub use connection::state::ConnectionState;
 pub use connection::usage::{ClientTimes, Usage};
-pub use connection::watch::Watched;
 pub use log::bytes::Bytes;
-pub use log::command::{
-    Command, Condition, Deadline, DeadlineCondition, Expiry, MemberCommand, Query,
-};
+pub use log::command::{Command, Condition, Deadline, DeadlineCondition, Expiry, Query};
 pub use log::extension::{Extension, Stamp, Transaction};
 pub use log::reply::{Failure, Reply};
 pub use log::versions;
 pub use parsed::Parsed;
 pub use parsed::limits::Limits;
+pub use parsed::member::MemberCommand;
+pub use store::watched::Watched;
 pub use store::{Execution, Store, Thresholds};
 
 /// The configuration for property tests, which generates the same cases in every run.

@@ -6,6 +6,14 @@
 //!
 //! Protocol errors are worded as in Redis, because clients match on them. After such an error, the
 //! connection must be closed, unless the command is merely too large.
+//!
+//! | part | job |
+//! |---|---|
+//! | `request` | parses commands incrementally |
+//! | `inline` | parses the commands that are typed into a terminal |
+//! | `value` | encodes replies |
+//! | `decode` | decodes replies, for clients |
+//! | `integer` | parses and formats decimal integers |
 
 mod decode;
 mod inline;

@@ -5,6 +5,15 @@
 //! each key that exists throughout exactly once.
 //!
 //! An expired key becomes invisible immediately. Its memory is freed later, incrementally.
+//!
+//! | subject | parts |
+//! |---|---|
+//! | data structures | `tree`, `deadlines` |
+//! | reads | `queries`, with the glob patterns in `pattern` |
+//! | transactions | `extensions`, with `parts` for long steps and `step_replies` for their replies |
+//! | WATCH | `watches`, `watched`, `removals`, and `buckets` for cluster version 2 |
+//! | bounds | `footprint` for memory, `reply_sizes` for replies, `thresholds` for the settings |
+//! | snapshots | `snapshot` |
 
 use crate::resp::parse_integer;
 use crate::{Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Failure, Reply};
@@ -355,4 +364,5 @@ mod step_replies;
 mod tests;
 mod thresholds;
 mod tree;
+pub(crate) mod watched;
 mod watches;

@@ -1,14 +1,17 @@
 //! CLIENT, which names and lists connections.
 
+use super::arguments::{argument, is};
 use super::subcommands::{self, Subcommand};
-use crate::connection::state::{ConnectionState, Host};
-use crate::parsed::{Parsed, Problem, SYNTAX, argument, is, shown};
+use crate::connection::host::Host;
+use crate::connection::state::ConnectionState;
+use crate::parsed::Parsed;
+use crate::parsed::problem::{Problem, SYNTAX, shown};
 use crate::resp::{Request, Value, parse_integer};
 use std::collections::BTreeSet;
 
 type Result<T = Value> = std::result::Result<T, Problem>;
 
-pub(crate) static SUBCOMMANDS: &[Subcommand] = &[
+pub(super) static SUBCOMMANDS: &[Subcommand] = &[
     Subcommand {
         name: "getname",
         arity: 2,
@@ -67,7 +70,7 @@ pub(crate) static SUBCOMMANDS: &[Subcommand] = &[
     },
 ];
 
-pub(crate) fn client(
+pub(super) fn client(
     state: &mut ConnectionState,
     request: &Request<'_>,
     host: &dyn Host,
@@ -75,12 +78,12 @@ pub(crate) fn client(
     subcommands::run(SUBCOMMANDS, state, request, host)
 }
 
-pub(crate) fn id(state: &ConnectionState) -> Value {
+pub(super) fn id(state: &ConnectionState) -> Value {
     Value::Integer(i64::try_from(state.id).unwrap_or(i64::MAX))
 }
 
 /// Checks that a name can appear in a line of CLIENT LIST.
-pub(crate) fn checked_name(name: &[u8], what: &str) -> Result<Vec<u8>> {
+pub(super) fn checked_name(name: &[u8], what: &str) -> Result<Vec<u8>> {
     if name.iter().all(u8::is_ascii_graphic) {
         return Ok(name.to_vec());
     }

@@ -1,11 +1,14 @@
 //! Commands that concern the connection or the server, and never touch the store.
 
+use super::arguments::{argument, is};
 use super::client::{checked_name, id};
 use super::info::REDIS_VERSION;
 use super::subcommands::{self, Subcommand};
 use crate::connection::access::Access;
-use crate::connection::state::{ConnectionState, Host};
-use crate::parsed::{NOT_AN_INTEGER, Parsed, Problem, SYNTAX, argument, is, shown, wrong_number};
+use crate::connection::host::Host;
+use crate::connection::state::ConnectionState;
+use crate::parsed::Parsed;
+use crate::parsed::problem::{NOT_AN_INTEGER, Problem, SYNTAX, shown, wrong_number};
 use crate::resp::{Protocol, Request, Value, parse_integer};
 use crate::store::pattern::matches;
 
@@ -23,7 +26,7 @@ fn reply(value: Value) -> Result {
     Ok(Parsed::Reply(value))
 }
 
-pub(crate) fn ping(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
+pub(super) fn ping(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
     match request.len() {
         1 => reply(Value::Simple("PONG".into())),
         2 => reply(Value::Bulk(argument(request, 1).to_vec())),
@@ -31,16 +34,16 @@ pub(crate) fn ping(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host)
     }
 }
 
-pub(crate) fn echo(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
+pub(super) fn echo(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
     reply(Value::Bulk(argument(request, 1).to_vec()))
 }
 
-pub(crate) fn quit(_: &mut ConnectionState, _: &Request<'_>, _: &dyn Host) -> Result {
+pub(super) fn quit(_: &mut ConnectionState, _: &Request<'_>, _: &dyn Host) -> Result {
     Ok(Parsed::Quit(Value::OK))
 }
 
 /// Also ends the login.
-pub(crate) fn reset(state: &mut ConnectionState, _: &Request<'_>, host: &dyn Host) -> Result {
+pub(super) fn reset(state: &mut ConnectionState, _: &Request<'_>, host: &dyn Host) -> Result {
     state.protocol = Protocol::Resp2;
     state.is_readonly = false;
     state.is_select_refused = false;
@@ -52,14 +55,14 @@ pub(crate) fn reset(state: &mut ConnectionState, _: &Request<'_>, host: &dyn Hos
     reply(Value::Simple("RESET".into()))
 }
 
-pub(crate) fn select(state: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
+pub(super) fn select(state: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
     let result = select_database(request);
     state.is_select_refused = result.is_err();
     result
 }
 
 /// The same without a connection.
-pub(crate) fn select_database(request: &Request<'_>) -> Result {
+pub(super) fn select_database(request: &Request<'_>) -> Result {
     match parse_integer(argument(request, 1)) {
         Some(0) => reply(Value::OK),
         Some(_) => Err("ERR DB index is out of range".into()),
@@ -68,7 +71,7 @@ pub(crate) fn select_database(request: &Request<'_>) -> Result {
 }
 
 /// `AUTH [user] password`. Without users, it fails as in a Redis server without a password.
-pub(crate) fn auth(state: &mut ConnectionState, request: &Request<'_>, host: &dyn Host) -> Result {
+pub(super) fn auth(state: &mut ConnectionState, request: &Request<'_>, host: &dyn Host) -> Result {
     let (name, password) = match request.len() {
         2 if has_no_users(state) => {
             return Err("ERR AUTH <password> called without any password configured for the \
@@ -100,18 +103,18 @@ fn has_no_users(state: &ConnectionState) -> bool {
     state.access.version == 0
 }
 
-pub(crate) fn readonly(state: &mut ConnectionState, _: &Request<'_>, _: &dyn Host) -> Result {
+pub(super) fn readonly(state: &mut ConnectionState, _: &Request<'_>, _: &dyn Host) -> Result {
     state.is_readonly = true;
     reply(Value::OK)
 }
 
-pub(crate) fn readwrite(state: &mut ConnectionState, _: &Request<'_>, _: &dyn Host) -> Result {
+pub(super) fn readwrite(state: &mut ConnectionState, _: &Request<'_>, _: &dyn Host) -> Result {
     state.is_readonly = false;
     reply(Value::OK)
 }
 
 /// `HELLO [version [AUTH user password] [SETNAME name]]`. An error changes nothing.
-pub(crate) fn hello(state: &mut ConnectionState, request: &Request<'_>, host: &dyn Host) -> Result {
+pub(super) fn hello(state: &mut ConnectionState, request: &Request<'_>, host: &dyn Host) -> Result {
     let protocol = match request.get(1).map(parse_integer) {
         None => state.protocol,
         Some(Some(2)) => Protocol::Resp2,
@@ -161,7 +164,7 @@ pub(crate) fn hello(state: &mut ConnectionState, request: &Request<'_>, host: &d
     ]))
 }
 
-pub(crate) static CONFIG: &[Subcommand] = &[
+pub(super) static CONFIG: &[Subcommand] = &[
     Subcommand {
         name: "get",
         arity: -3,
@@ -182,7 +185,7 @@ pub(crate) static CONFIG: &[Subcommand] = &[
     },
 ];
 
-pub(crate) fn config(
+pub(super) fn config(
     state: &mut ConnectionState,
     request: &Request<'_>,
     host: &dyn Host,

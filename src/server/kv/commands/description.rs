@@ -1,10 +1,13 @@
 //! COMMAND, which describes the commands to libraries, proxies and redis-cli.
 
+use super::arguments::{argument, is};
 use super::sessions::INNER;
 use super::subcommands::{self, Subcommand};
 use super::{COMMANDS, ClientCommand, client, connection};
-use crate::connection::state::{ConnectionState, Host};
-use crate::parsed::{Parsed, Problem, SYNTAX, argument, is};
+use crate::connection::host::Host;
+use crate::connection::state::ConnectionState;
+use crate::parsed::Parsed;
+use crate::parsed::problem::{Problem, SYNTAX};
 use crate::resp::{Request, Value, parse_integer};
 
 type Result<T = Value> = std::result::Result<T, Problem>;

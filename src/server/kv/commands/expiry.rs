@@ -3,7 +3,9 @@
 //! Most functions take the server's clock, because servers compare deadlines only with timestamps
 //! that commands carry.
 
-use crate::parsed::{Parsed, Problem, SYNTAX, Typed, argument, integer, is, key, shown, value};
+use super::arguments::{argument, integer, is, key, value};
+use crate::parsed::problem::{Problem, SYNTAX, shown};
+use crate::parsed::{Parsed, Typed};
 use crate::resp::Request;
 use crate::{Command, Condition, Deadline, DeadlineCondition, Expiry, Extension, Limits, Query};
 
@@ -11,7 +13,7 @@ type Result<T = Parsed> = std::result::Result<T, Problem>;
 
 /// The unit and origin of an expiry argument.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Unit {
+pub(super) enum Unit {
     /// Seconds from now.
     Seconds,
     /// Milliseconds from now.
@@ -31,7 +33,7 @@ const OPTIONS: [(&str, Unit); 4] = [
 ];
 
 /// Returns the unit of an option that defines a deadline, and `None` for other options.
-pub(crate) fn unit(option: &[u8]) -> Option<Unit> {
+pub(super) fn unit(option: &[u8]) -> Option<Unit> {
     OPTIONS.iter().find(|(name, _)| is(option, name)).map(|(_, unit)| *unit)
 }
 
@@ -49,7 +51,7 @@ fn any_deadline(number: &[u8], unit: Unit, now: u64, command: &str) -> Result<De
 }
 
 /// Converts a positive number to a deadline.
-pub(crate) fn deadline(number: &[u8], unit: Unit, now: u64, command: &str) -> Result<Deadline> {
+pub(super) fn deadline(number: &[u8], unit: Unit, now: u64, command: &str) -> Result<Deadline> {
     let deadline = any_deadline(number, unit, now, command)?;
     match deadline.expiry {
         Expiry::After(0) | Expiry::At(0) => Err(invalid(command)),
@@ -62,12 +64,12 @@ fn invalid(command: &str) -> Problem {
 }
 
 /// `SETEX key seconds value`.
-pub(crate) fn setex(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn setex(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     set_until(request, limits, deadline(argument(request, 2), Unit::Seconds, now, "setex")?)
 }
 
 /// `PSETEX key milliseconds value`.
-pub(crate) fn psetex(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn psetex(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     set_until(request, limits, deadline(argument(request, 2), Unit::Milliseconds, now, "psetex")?)
 }
 
@@ -78,7 +80,7 @@ fn set_until(request: &Request<'_>, limits: &Limits, deadline: Deadline) -> Resu
 }
 
 /// `GETEX key [EX seconds | PX milliseconds | EXAT time | PXAT time | PERSIST]`.
-pub(crate) fn getex(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn getex(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     let key = key(request, limits)?;
     let option = argument(request, 2);
     // Like Redis, accept the same option twice. Its last number counts.
@@ -99,34 +101,34 @@ pub(crate) fn getex(request: &Request<'_>, limits: &Limits, now: u64) -> Result 
 }
 
 /// `GETDEL key`, which is GETEX with a deadline in the past.
-pub(crate) fn getdel(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn getdel(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     let (key, condition) = (key(request, limits)?, DeadlineCondition::Always);
     let deadline = Some(Deadline { now, expiry: Expiry::At(0) });
     Ok(Parsed::Write(Command::SetDeadline { key, deadline, get: true, condition }))
 }
 
 /// `RESETTIME`.
-pub(crate) fn resettime(_: &Request<'_>, _: &Limits) -> Result<Typed> {
+pub(super) fn resettime(_: &Request<'_>, _: &Limits) -> Result<Typed> {
     Ok(Typed::Write(Extension::ResetTime))
 }
 
 /// `EXPIRE key seconds [NX | XX | GT | LT]`. If the time has passed, the key expires at once.
-pub(crate) fn expire(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn expire(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     set_deadline(request, limits, Unit::Seconds, "expire", now)
 }
 
 /// `PEXPIRE key milliseconds [NX | XX | GT | LT]`.
-pub(crate) fn pexpire(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn pexpire(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     set_deadline(request, limits, Unit::Milliseconds, "pexpire", now)
 }
 
 /// `EXPIREAT key time [NX | XX | GT | LT]`, in seconds since 1970.
-pub(crate) fn expireat(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn expireat(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     set_deadline(request, limits, Unit::UnixSeconds, "expireat", now)
 }
 
 /// `PEXPIREAT key time [NX | XX | GT | LT]`, in milliseconds since 1970.
-pub(crate) fn pexpireat(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn pexpireat(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     set_deadline(request, limits, Unit::UnixMilliseconds, "pexpireat", now)
 }
 
@@ -168,27 +170,27 @@ fn deadline_condition(request: &Request<'_>) -> Result<DeadlineCondition> {
 }
 
 /// `PERSIST key`.
-pub(crate) fn persist(request: &Request<'_>, limits: &Limits) -> Result<Command> {
+pub(super) fn persist(request: &Request<'_>, limits: &Limits) -> Result<Command> {
     let (key, condition) = (key(request, limits)?, DeadlineCondition::Always);
     Ok(Command::SetDeadline { key, deadline: None, get: false, condition })
 }
 
 /// `TTL key`, in seconds.
-pub(crate) fn ttl(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn ttl(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     Ok(Parsed::Read(Query::TimeToLive { key: key(request, limits)?, now, in_seconds: true }))
 }
 
 /// `PTTL key`, in milliseconds.
-pub(crate) fn pttl(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+pub(super) fn pttl(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     Ok(Parsed::Read(Query::TimeToLive { key: key(request, limits)?, now, in_seconds: false }))
 }
 
 /// `EXPIRETIME key`, in seconds since 1970.
-pub(crate) fn expiretime(request: &Request<'_>, limits: &Limits) -> Result<Query> {
+pub(super) fn expiretime(request: &Request<'_>, limits: &Limits) -> Result<Query> {
     Ok(Query::ExpiryTime { key: key(request, limits)?, in_seconds: true })
 }
 
 /// `PEXPIRETIME key`, in milliseconds since 1970.
-pub(crate) fn pexpiretime(request: &Request<'_>, limits: &Limits) -> Result<Query> {
+pub(super) fn pexpiretime(request: &Request<'_>, limits: &Limits) -> Result<Query> {
     Ok(Query::ExpiryTime { key: key(request, limits)?, in_seconds: false })
 }

@@ -4,17 +4,20 @@
 //! Redis: the leader is the `master`, a follower is a `slave`, and a log index is an `offset`.
 //! Everything without a Redis counterpart has its own section.
 
-use crate::connection::state::{ConnectionState, Follower, Host, Info};
+use super::arguments::is;
+use crate::connection::host::{Follower, Host, Info};
+use crate::connection::state::ConnectionState;
 use crate::connection::usage::Usage;
-use crate::parsed::{Parsed, Problem, is};
+use crate::parsed::Parsed;
+use crate::parsed::problem::Problem;
 use crate::resp::{Request, Value};
 
 /// The Redis version whose replies the store imitates.
-pub(crate) const REDIS_VERSION: &str = "7.0.0";
+pub(super) const REDIS_VERSION: &str = "7.0.0";
 
 /// `ROLE`: a leader lists its connected followers with their acknowledged indices, and a follower
 /// names its leader.
-pub(crate) fn role(
+pub(super) fn role(
     _: &mut ConnectionState,
     _: &Request<'_>,
     host: &dyn Host,
@@ -45,7 +48,7 @@ pub(crate) fn role(
 }
 
 /// `INFO [section ...]`.
-pub(crate) fn info(
+pub(super) fn info(
     _: &mut ConnectionState,
     request: &Request<'_>,
     host: &dyn Host,

@@ -52,16 +52,19 @@
 //! connections, the line ends with `other_peers=` or `other_clients=` and a list with commas. Later
 //! versions may add words at the end of a line.
 
-use crate::connection::state::{ConnectionState, Host};
-use crate::log::command::MemberCommand;
-use crate::parsed::{Parsed, Problem, Typed, argument, is, shown, wrong_number};
+use super::arguments::{argument, is};
+use crate::connection::host::Host;
+use crate::connection::state::ConnectionState;
+use crate::parsed::member::MemberCommand;
+use crate::parsed::problem::{Problem, shown, wrong_number};
+use crate::parsed::{Parsed, Typed};
 use crate::resp::{Request, Value};
 
 const USAGE: &str = "ERR MEMBER: expected LIST, ADD 4=HOST:PORT, PROMOTE 4, REPLACE 3 4=HOST:PORT, \
                      REMOVE 3 or MOVE 3=HOST:PORT";
 
 /// `MEMBER subcommand ...`.
-pub(crate) fn member(
+pub(super) fn member(
     _: &mut ConnectionState,
     request: &Request<'_>,
     host: &dyn Host,
@@ -103,7 +106,7 @@ pub(crate) fn member(
 }
 
 /// `TRANSFER [server]`.
-pub(crate) fn transfer(
+pub(super) fn transfer(
     _: &mut ConnectionState,
     request: &Request<'_>,
     _: &dyn Host,

@@ -4,20 +4,23 @@
 //! write command, unless the session has sent it before. The numbers are part of the command
 //! itself, because client libraries resend the same bytes on a new connection.
 
+use super::arguments::argument;
 use crate::Command;
-use crate::connection::state::{ConnectionState, Host};
-use crate::parsed::{NOT_AN_INTEGER, Parsed, Problem, argument};
+use crate::connection::host::Host;
+use crate::connection::state::ConnectionState;
+use crate::parsed::Parsed;
+use crate::parsed::problem::{NOT_AN_INTEGER, Problem};
 use crate::resp::{Request, parse_integer};
 
 /// The position of the command inside ONCE.
-pub(crate) const INNER: usize = 4;
+pub(super) const INNER: usize = 4;
 
-pub(crate) const NOT_A_WRITE: Problem =
+pub(super) const NOT_A_WRITE: Problem =
     Problem::new("ERR ONCE expects a command that writes; send others without ONCE");
 const NO_NUMBER: Problem =
     Problem::new("ERR numbers of commands begin with 1, and exceed those of received replies");
 
-pub(crate) fn register(
+pub(super) fn register(
     _: &mut ConnectionState,
     _: &Request<'_>,
     _: &dyn Host,
@@ -26,7 +29,7 @@ pub(crate) fn register(
 }
 
 /// Parses ONCE. `parse` parses the command inside it.
-pub(crate) fn once(
+pub(super) fn once(
     request: &Request<'_>,
     parse: impl FnOnce(&Request<'_>) -> Result<Command, Problem>,
 ) -> Result<Parsed, Problem> {

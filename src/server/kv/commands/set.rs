@@ -1,13 +1,15 @@
 //! Parses SET and its options.
 
+use super::arguments::{argument, fits, is, key, value};
 use super::expiry::{deadline, unit};
-use crate::parsed::{Parsed, Problem, SYNTAX, argument, fits, is, key, value};
+use crate::parsed::Parsed;
+use crate::parsed::problem::{Problem, SYNTAX};
 use crate::resp::Request;
 use crate::{Command, Condition, Limits};
 
 /// `SET key value [NX | XX | IFEQ value] [GET] [EX seconds | PX milliseconds | EXAT time | PXAT
 /// time | KEEPTTL]`, the options in any order \[Redis25\].
-pub(crate) fn set(request: &Request<'_>, limits: &Limits, now: u64) -> Result<Parsed, Problem> {
+pub(super) fn set(request: &Request<'_>, limits: &Limits, now: u64) -> Result<Parsed, Problem> {
     fits(request, limits)?;
     let (mut condition, mut get) = (Condition::Always, false);
     let (mut expiry, mut keeps_deadline) = (None, false);

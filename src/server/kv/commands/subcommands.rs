@@ -1,31 +1,34 @@
 //! Commands with subcommands, such as `CLIENT ID`. Dispatch, HELP and COMMAND use the same table.
 
-use crate::connection::state::{ConnectionState, Host};
-use crate::parsed::{Parsed, Problem, argument, is, shown, wrong_number};
+use super::arguments::{argument, is};
+use crate::connection::host::Host;
+use crate::connection::state::ConnectionState;
+use crate::parsed::Parsed;
+use crate::parsed::problem::{Problem, shown, wrong_number};
 use crate::resp::{Request, Value};
 
 type Run = fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Value, Problem>;
 
 /// A subcommand.
-pub(crate) struct Subcommand {
+pub(super) struct Subcommand {
     /// The name in lower case.
-    pub(crate) name: &'static str,
+    pub(super) name: &'static str,
     /// The number of arguments, including both names. A negative number is a minimum.
-    pub(crate) arity: i32,
+    pub(super) arity: i32,
     /// The syntax of the arguments behind the name.
-    pub(crate) arguments: &'static str,
-    pub(crate) summary: &'static str,
-    pub(crate) run: Run,
+    pub(super) arguments: &'static str,
+    pub(super) summary: &'static str,
+    pub(super) run: Run,
 }
 
 /// Returns whether an arity allows this number of arguments.
-pub(crate) fn allows(arity: i32, arguments: usize) -> bool {
+pub(super) fn allows(arity: i32, arguments: usize) -> bool {
     let count = usize::try_from(arity.unsigned_abs()).unwrap_or(usize::MAX);
     if arity < 0 { arguments >= count } else { arguments == count }
 }
 
 /// Runs the subcommand that a request names. Each table also has HELP.
-pub(crate) fn run(
+pub(super) fn run(
     table: &[Subcommand],
     state: &mut ConnectionState,
     request: &Request<'_>,

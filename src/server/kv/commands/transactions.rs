@@ -7,14 +7,17 @@
 //! WATCH is a linearizable read of a *mark* for each key, which EXEC carries back. The mark lets
 //! the store tell whether the key has changed since: see `store::watches`.
 
-use crate::connection::state::{ConnectionState, Host};
+use super::arguments::{self, argument};
+use crate::connection::host::Host;
+use crate::connection::state::ConnectionState;
 use crate::connection::transaction::{Queue, TransactionState};
-use crate::connection::watch::{WatchState, Watched};
+use crate::connection::watch::WatchState;
 use crate::log::encoded::ListWriter;
 use crate::log::extension::{Marked, Question};
-use crate::parsed::{self, NOT_AN_INTEGER, Parsed, Problem, Typed};
+use crate::parsed::problem::{NOT_AN_INTEGER, Problem};
+use crate::parsed::{Parsed, Typed};
 use crate::resp::{Protocol, Request, Value, parse_integer};
-use crate::{Command, Transaction};
+use crate::{Command, Transaction, Watched};
 use std::mem;
 use std::time::Duration;
 
@@ -32,11 +35,10 @@ const MAX_QUERY_KEYS: usize = 10_000;
 /// still fit into a frame of 8 MiB, behind 1 MiB of pipelined commands.
 const ROOM_FOR_WATCHES: usize = 2560 * 1024;
 
-/// The longest wait in milliseconds, and the maximum number of its keys.
+/// The longest wait in milliseconds.
 const MAX_WAIT: i64 = 60_000;
-const MAX_AWAITED_KEYS: usize = 1000;
 
-pub(crate) fn multi(
+pub(super) fn multi(
     state: &mut ConnectionState,
     _: &Request<'_>,
     _: &dyn Host,
@@ -48,7 +50,7 @@ pub(crate) fn multi(
     Ok(Parsed::Reply(Value::OK))
 }
 
-pub(crate) fn discard(
+pub(super) fn discard(
     state: &mut ConnectionState,
     _: &Request<'_>,
     _: &dyn Host,
@@ -59,7 +61,7 @@ pub(crate) fn discard(
 }
 
 /// `EXEC`, as a query if no step writes. `now` is the clock in milliseconds since 1970.
-pub(crate) fn exec(state: &mut ConnectionState, now: u64) -> Result<Typed, Problem> {
+pub(super) fn exec(state: &mut ConnectionState, now: u64) -> Result<Typed, Problem> {
     let exec = take(state)?;
     let is_long = exec.keys.len() + exec.queue.keys > MAX_QUERY_KEYS;
     Ok(if exec.queue.has_writes {
@@ -73,7 +75,7 @@ pub(crate) fn exec(state: &mut ConnectionState, now: u64) -> Result<Typed, Probl
 }
 
 /// A transaction that its connection has ended with EXEC.
-pub(crate) struct Exec {
+pub(super) struct Exec {
     keys: Marked,
     queue: Queue,
     protocol: Protocol,
@@ -81,7 +83,7 @@ pub(crate) struct Exec {
 
 impl Exec {
     /// Returns the command for the log. `now` is the clock in milliseconds since 1970.
-    pub(crate) fn into_command(self, now: u64) -> Command {
+    pub(super) fn into_command(self, now: u64) -> Command {
         let mut steps = ListWriter::default();
         self.queue.steps_at(now, self.protocol).for_each(|step| steps.push(&step));
         let head = Transaction { watched: Vec::new(), steps: Vec::new() };
@@ -90,7 +92,7 @@ impl Exec {
 }
 
 /// Ends the transaction of a connection.
-pub(crate) fn take(state: &mut ConnectionState) -> Result<Exec, Problem> {
+pub(super) fn take(state: &mut ConnectionState) -> Result<Exec, Problem> {
     let queue = state.transaction.queue.take().ok_or("ERR EXEC without MULTI")?;
     let watches = mem::take(&mut state.transaction).watches;
     if queue.has_failed {
@@ -106,17 +108,17 @@ pub(crate) fn take(state: &mut ConnectionState) -> Result<Exec, Problem> {
 }
 
 /// `WATCH key [key ...]`.
-pub(crate) fn watch(state: &mut ConnectionState, request: &Request<'_>) -> Result<Typed, Problem> {
+pub(super) fn watch(state: &mut ConnectionState, request: &Request<'_>) -> Result<Typed, Problem> {
     if state.transaction.queue.is_some() {
         return Err("ERR WATCH inside MULTI is not allowed".into());
     }
     let watches = &mut state.transaction.watches;
-    let keys = parsed::keys(request, &state.limits).inspect_err(|_| watches.refuse())?;
+    let keys = arguments::keys(request, &state.limits).inspect_err(|_| watches.refuse())?;
     watches.on_request(&keys);
     Ok(Typed::Read(Question::Watch(keys)))
 }
 
-pub(crate) fn unwatch(
+pub(super) fn unwatch(
     state: &mut ConnectionState,
     _: &Request<'_>,
     _: &dyn Host,
@@ -126,33 +128,16 @@ pub(crate) fn unwatch(
 }
 
 /// `WAITWATCH milliseconds`. The WATCH before it may have no reply yet.
-pub(crate) fn waitwatch(
+pub(super) fn waitwatch(
     _: &mut ConnectionState,
     request: &Request<'_>,
     _: &dyn Host,
 ) -> Result<Typed, Problem> {
-    match parse_integer(parsed::argument(request, 1)).ok_or(NOT_AN_INTEGER)? {
+    match parse_integer(argument(request, 1)).ok_or(NOT_AN_INTEGER)? {
         time @ 1..=MAX_WAIT => {
             Ok(Typed::Plain(Parsed::Wait(Duration::from_millis(time.unsigned_abs()))))
         }
         _ => Err(format!("ERR WAITWATCH: expected 1 to {MAX_WAIT} milliseconds").into()),
-    }
-}
-
-impl ConnectionState {
-    /// Ends the watch for a WAITWATCH, after all earlier commands have their replies.
-    ///
-    /// # Errors
-    /// The reply, if there is nothing to wait for. As with EXEC, the watch has ended too.
-    pub fn end_watch(&mut self) -> Result<Watched, Value> {
-        let watches = mem::take(&mut self.transaction.watches);
-        let why = match watches.len() {
-            _ if !watches.is_complete() => "a WATCH on this connection has failed".into(),
-            0 => "this connection watches no key, for example because it was opened again".into(),
-            1..=MAX_AWAITED_KEYS => return Ok(watches.into_watched(usize::MAX)),
-            _ => format!("it can wait for at most {MAX_AWAITED_KEYS} keys"),
-        };
-        Err(Value::Error(format!("ERR WAITWATCH: {why}; send WATCH, and read the keys").into()))
     }
 }
 

@@ -1,8 +1,9 @@
 //! The commands that a connection has queued after MULTI, and the keys that it watches.
 
-use crate::connection::watch::WatchState;
+use super::watch::WatchState;
 use crate::log::extension::{Question, Step};
-use crate::parsed::{Parsed, Problem, Typed, check_length, time_reply};
+use crate::parsed::problem::{Problem, check_length};
+use crate::parsed::{Parsed, Typed, time_reply};
 use crate::resp::{Protocol, Value};
 use crate::{Extension, Query};
 

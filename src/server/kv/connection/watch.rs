@@ -9,14 +9,12 @@
 //! A connection may watch any number of keys, but EXEC must fit into a log entry. So it keeps the
 //! first keys whole and the others as hashes. If even those do not fit, EXEC watches the whole store.
 
+use crate::Bytes;
 use crate::log::extension::{Answer, Guard, Marked, Marks};
 use crate::store::hash_of;
-use crate::{Bytes, Query, Transaction};
+use crate::store::watched::{OVERHEAD, Watched};
 use postcard::ser_flavors::Size;
 use std::collections::{BTreeMap, VecDeque};
-
-/// The estimated memory of a watched key without its bytes.
-const OVERHEAD: usize = 64;
 
 /// The estimated memory of the keys that are kept whole, in bytes.
 const MAX_WHOLE_BYTES: usize = 1024 * 1024;
@@ -41,33 +39,6 @@ pub(crate) struct WatchState {
     is_refused: bool,
     /// The estimated memory of the unanswered keys in bytes.
     key_memory: usize,
-}
-
-/// The keys of a watch that has ended, with their state at its beginning.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Watched {
-    pub(crate) keys: Marked,
-}
-
-impl Watched {
-    /// Returns the number of keys. It is at least one for a wait.
-    #[expect(clippy::len_without_is_empty, reason = "no caller gets an empty one")]
-    pub fn len(&self) -> usize {
-        self.keys.len()
-    }
-
-    /// Returns the estimated memory in bytes.
-    pub fn memory(&self) -> usize {
-        let bytes = |(guard, _): &(Guard, u64)| {
-            if let Guard::Key { key, .. } = guard { key.len() } else { 0 }
-        };
-        self.keys.iter().map(bytes).sum::<usize>() + self.len() * OVERHEAD
-    }
-
-    /// Returns an empty transaction, which commits unless a key has changed.
-    pub fn query(&self) -> Query {
-        Transaction { watched: Vec::new(), steps: Vec::new() }.into_read(self.keys.clone()).into()
-    }
 }
 
 fn memory_of(key: &Bytes) -> usize {

@@ -3,7 +3,7 @@
 //! Such a *carried read* is a transaction with one step, so it needs no format of its own. A
 //! client's transaction without writes reaches the log only in ONCE, or with thousands of keys.
 
-use crate::log::extension::{Answer, Step, StepReply};
+use super::extension::{Answer, Step, StepReply};
 use crate::{Command, Extension, Query, Reply, Transaction};
 
 /// The first bytes of a transaction that watches nothing, and has one step, which reads.
@@ -57,29 +57,34 @@ impl Reply {
     }
 }
 
-#[test]
-fn a_carried_read_is_recognised_and_has_the_reply_of_its_query() {
-    let key = crate::Bytes::from(vec![b'k'; 200]);
-    let mut store = crate::Store::new();
-    store.apply(&Command::SetMany(vec![(key.clone(), "value".into())]));
+#[cfg(test)]
+mod tests {
+    use crate::{Bytes, Command, Query, Store};
 
-    for (query, can_be_carried) in [
-        (Query::Get(key.clone()), true),
-        (Query::Get("".into()), true),
-        (Query::Length(key.clone()), true),
-        (Query::TimeToLive { key: key.clone(), now: 5, in_seconds: true }, true),
-        (Query::ExpiryTime { key: key.clone(), in_seconds: false }, true),
-        (Query::GetMany(vec![key.clone(); 127]), true),
-        (Query::GetMany(vec![key.clone(); 128]), false),
-        (Query::Exists(vec![key.clone(); 2]), true),
-        (Query::Size, false),
-        (Query::Keys("*".into()), false),
-        (Query::Scan { cursor: 0, pattern: None, count: 1 }, false),
-    ] {
-        let command = query.to_carried();
-        assert_eq!([query.can_be_carried(), command.is_carried_read()], [can_be_carried; 2]);
-        if can_be_carried {
-            assert_eq!(store.apply(&command).of_carried(), Some(store.query(&query)));
+    #[test]
+    fn a_carried_read_is_recognised_and_has_the_reply_of_its_query() {
+        let key = Bytes::from(vec![b'k'; 200]);
+        let mut store = Store::new();
+        store.apply(&Command::SetMany(vec![(key.clone(), "value".into())]));
+
+        for (query, can_be_carried) in [
+            (Query::Get(key.clone()), true),
+            (Query::Get("".into()), true),
+            (Query::Length(key.clone()), true),
+            (Query::TimeToLive { key: key.clone(), now: 5, in_seconds: true }, true),
+            (Query::ExpiryTime { key: key.clone(), in_seconds: false }, true),
+            (Query::GetMany(vec![key.clone(); 127]), true),
+            (Query::GetMany(vec![key.clone(); 128]), false),
+            (Query::Exists(vec![key.clone(); 2]), true),
+            (Query::Size, false),
+            (Query::Keys("*".into()), false),
+            (Query::Scan { cursor: 0, pattern: None, count: 1 }, false),
+        ] {
+            let command = query.to_carried();
+            assert_eq!([query.can_be_carried(), command.is_carried_read()], [can_be_carried; 2]);
+            if can_be_carried {
+                assert_eq!(store.apply(&command).of_carried(), Some(store.query(&query)));
+            }
         }
     }
 }

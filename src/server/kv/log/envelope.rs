@@ -17,15 +17,14 @@
 //! A leader *prepares* each command for the log, and a server *finishes* each reply. Neither
 //! operation decodes a transaction.
 
-use crate::log::command::{MAX_LISTED, MAX_SCANNED};
-use crate::log::encoded::{ListReader, ListWriter};
-use crate::log::extension::{Answer, Marked, Question, Step, StepReply, Transaction};
+use super::command::{MAX_LISTED, MAX_SCANNED};
+use super::encoded::{ListReader, ListWriter};
+use super::extension::{Answer, Marked, Question, Step, StepReply, Transaction};
+use super::versions;
 use crate::resp::{self, Protocol, Value};
-use crate::versions;
-use crate::{Bytes, Command, ConnectionState, Expiry, Extension, Failure, Query, Reply, Stamp};
+use crate::{Bytes, Command, Expiry, Extension, Failure, Query, Reply, Stamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::ops::DerefMut;
 
 /// The cursor of an envelope. Real ones have 48 bits.
 const ENVELOPE: u64 = u64::MAX;
@@ -181,7 +180,7 @@ impl Query {
 
     /// Returns whether the query may need the time, or a prerequisite, even if no key is due.
     pub fn needs_clock(&self) -> bool {
-        matches!(self, Query::TimeToLive { .. }) || self.content().is_some()
+        matches!(self, Query::TimeToLive { .. }) || self.is_envelope()
     }
 
     /// Returns the number of keys that the query names or may visit.
@@ -207,23 +206,16 @@ impl Query {
         }
     }
 
-    /// Turns the store's reply into the client's. Only WATCH asks for the state of the connection.
-    ///
-    /// The caller finishes all queries before it parses a request behind one that was answered at
-    /// once, such as MULTI or UNWATCH.
-    pub fn finish<S>(&self, reply: &mut Reply, state: impl FnOnce() -> S)
-    where
-        S: DerefMut<Target = ConnectionState>,
-    {
-        let Some(content) = self.content() else { return };
-        if reply.content().is_none() {
-            *reply = Answer::OldVersion.into();
-        } else if matches!(content, [WATCH, ..])
-            && let Some(Question::Watch(keys)) = self.open()
-            && let Some(answer) = reply.open()
-        {
-            state().transaction.watches.on_answer(keys, answer);
-        }
+    /// Returns whether the query holds a `Question`.
+    pub(crate) fn is_envelope(&self) -> bool {
+        self.content().is_some()
+    }
+
+    /// Returns the keys of a WATCH. Any other question is not decoded.
+    pub(crate) fn keys_to_watch(&self) -> Option<Vec<Bytes>> {
+        let content @ [WATCH, ..] = self.content()? else { return None };
+        let Question::Watch(keys) = decode(content)? else { return None };
+        Some(keys)
     }
 
     pub(super) fn content(&self) -> Option<&[u8]> {
@@ -279,6 +271,11 @@ impl Reply {
         let mut encoded = Vec::new();
         self.write(Protocol::Resp2, &mut encoded);
         resp::decode(&encoded).ok().flatten().map_or(Value::Null, |(value, _)| value)
+    }
+
+    /// Returns whether the reply holds an `Answer`.
+    pub(crate) fn is_envelope(&self) -> bool {
+        self.content().is_some()
     }
 
     fn content(&self) -> Option<&Bytes> {

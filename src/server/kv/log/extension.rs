@@ -1,6 +1,6 @@
 //! The writes, reads and answers that travel inside a [`Command`], a [`Query`] or a [`Reply`].
 //!
-//! `log/envelope.rs` encodes them for the log and for other servers. The encoding has the position
+//! `envelope.rs` encodes them for the log and for other servers. The encoding has the position
 //! of a variant, so a new command is a new variant at the end. **No variant or field may go or
 //! move,** even if no server creates it any more: stored logs and kept replies still have it.
 

@@ -15,12 +15,12 @@ mod execution;
 
 pub use execution::{Halt, Written};
 
-use crate::connection::watch::{WatchState, Watched};
+use crate::connection::watch::WatchState;
 use crate::log::extension::{Answer, Guard, Question, Step, StepReply};
 use crate::resp::Value;
 use crate::{
     Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Extension, Query, Reply, Stamp,
-    Store, Transaction,
+    Store, Transaction, Watched,
 };
 use imbl::OrdSet;
 use std::collections::BTreeSet;

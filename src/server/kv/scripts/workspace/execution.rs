@@ -5,10 +5,9 @@
 use super::{DEADLINE_TOLERANCE, TIME_TOLERANCE, Workspace, set};
 use crate::commands::{check_in_script, parse_in_script};
 use crate::log::extension::Question;
+use crate::parsed::problem::{NOT_AN_INTEGER, Problem, check_length, shown, wrong_number};
 use crate::parsed::script::ScriptCall;
-use crate::parsed::{
-    NOT_AN_INTEGER, Parsed, Problem, Typed, check_length, shown, time_reply, wrong_number,
-};
+use crate::parsed::{Parsed, Typed, time_reply};
 use crate::resp::{Request, Value, parse_integer};
 use crate::scripts::keys::{read_keys, written_keys};
 use crate::{Bytes, Command, DeadlineCondition, Expiry, Failure, Query, Reply};
