@@ -17,7 +17,7 @@ pub(crate) mod own_address;
 mod tests;
 
 use quorate_core::{Member, ServerId};
-use quorate_peers::addresses::Overrides;
+use quorate_peers::mesh::addresses::Overrides;
 use quorate_wal::Recovered;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

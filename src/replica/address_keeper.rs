@@ -10,9 +10,9 @@
 
 use crate::wrong_addresses::WrongAddresses;
 use quorate_core::{Member, ServerId};
-use quorate_peers::addresses::{Announcement, is_loopback, is_wildcard, with_peer_address};
 use quorate_peers::forwarding::{PeerLinks, Replicated};
-use quorate_peers::introduction::reachable;
+use quorate_peers::handshake::introduction::reachable;
+use quorate_peers::mesh::addresses::{Announcement, is_loopback, is_wildcard, with_peer_address};
 use quorate_runtime::mailbox::StopSignal;
 use quorate_runtime::sync::thread;
 use quorate_runtime::{Client, MemberChange};

@@ -5,7 +5,7 @@
 use crate::address_keeper::AddressKeeper;
 use quorate_peers::forwarding::{PacketOf, PeerLinks, PeerTransport, Replicated, Router, Sessions};
 use quorate_peers::mesh::MeshThread;
-use quorate_peers::network::Connect;
+use quorate_peers::mesh::network::Connect;
 use quorate_runtime::{
     Client, Clock, Config, Error, Proposer, Recorder, Recovered, Server, StartFailure,
     StateMachine, Storage,

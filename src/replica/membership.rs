@@ -9,13 +9,13 @@
 //! joins a running cluster asks one of its servers for them.
 
 use quorate_core::{Addresses, Conflict, Founders, Member, ServerId, Stage};
-use quorate_peers::addresses::has_port;
 use quorate_peers::certificates::Certificates;
-use quorate_peers::event_loop::FoundingError;
 use quorate_peers::handshake::Identity;
-use quorate_peers::introduction::{self, IntroductionError};
+use quorate_peers::handshake::introduction::{self, IntroductionError};
 use quorate_peers::mesh::MeshThread;
-use quorate_peers::network::Event;
+use quorate_peers::mesh::addresses::has_port;
+use quorate_peers::mesh::event_loop::FoundingError;
+use quorate_peers::mesh::network::Event;
 use quorate_runtime::NEWEST_VERSION;
 use quorate_runtime::sync::thread;
 use quorate_wal::{Files, Recovered, Wal, WalError};

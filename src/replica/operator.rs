@@ -5,9 +5,9 @@
 //! knows only an older cluster version is refused before anything changes.
 
 use quorate_core::{Member, Membership, ServerId, Successor};
-use quorate_peers::addresses::{has_port, with_peer_address};
 use quorate_peers::forwarding::{PeerLinks, Replicated};
-use quorate_peers::introduction::IntroductionError;
+use quorate_peers::handshake::introduction::IntroductionError;
+use quorate_peers::mesh::addresses::{has_port, with_peer_address};
 use quorate_runtime::{
     ChangeError, ChangeProgress, ChangeResult, Client, Error, MemberChange, check_new_id,
     check_version,

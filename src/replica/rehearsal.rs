@@ -5,8 +5,8 @@
 //! the next start would know. It needs no knowledge of what may have gone wrong.
 
 use quorate_core::{Member, ServerId};
-use quorate_peers::addresses::Announcement;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
+use quorate_peers::mesh::addresses::Announcement;
 use quorate_runtime::Client;
 use quorate_runtime::sync::thread;
 use std::sync::Arc;

@@ -15,7 +15,7 @@ use crate::error::OpenError;
 use crate::membership::{self, Settings};
 use quorate_core::{Addresses, Membership};
 use quorate_peers::mesh::MeshThread;
-use quorate_peers::network::Event;
+use quorate_peers::mesh::network::Event;
 use quorate_wal::{Owner, RealFiles, Recovered, Wal, WalError};
 use serde::de::DeserializeOwned;
 use std::io;

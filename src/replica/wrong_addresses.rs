@@ -6,8 +6,8 @@
 //! none finds another.
 
 use quorate_core::ServerId;
-use quorate_peers::addresses::Announcement;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
+use quorate_peers::mesh::addresses::Announcement;
 use quorate_runtime::{Client, Problem};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

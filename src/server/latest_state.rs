@@ -3,7 +3,7 @@
 use crate::state_machine::{Machine, SharedStore};
 use quorate_kv::Query;
 use quorate_peers::forwarding::PacketOf;
-use quorate_peers::network::Connect;
+use quorate_peers::mesh::network::Connect;
 use quorate_replica::last_session_of_backup;
 use quorate_runtime::sync::OnceLock;
 use quorate_runtime::{Client, Frozen};

@@ -2,9 +2,9 @@
 //! the client addresses of other servers.
 
 use quorate_core::ServerId;
-use quorate_peers::addresses::{Announcement, Overrides, is_wildcard};
 use quorate_peers::handshake::Identity;
-use quorate_peers::introduction::reachable;
+use quorate_peers::handshake::introduction::reachable;
+use quorate_peers::mesh::addresses::{Announcement, Overrides, is_wildcard};
 use quorate_runtime::{ClusterStatus, Status};
 
 /// The knowledge of a server about the members of its cluster.

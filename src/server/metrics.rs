@@ -4,7 +4,7 @@ use crate::clients::ClientRegistry;
 use crate::cluster_clock::unix_time;
 use crate::health::Health;
 use crate::strangers::Port;
-use quorate_peers::network::PeerStatus;
+use quorate_peers::mesh::network::PeerStatus;
 use quorate_runtime::sync::Gauge;
 use quorate_runtime::{Limits, Problem, QueueLengths, Status};
 use std::sync::Arc;

@@ -87,7 +87,7 @@ fn shared_rules_of_a_connection_are_found() {
         ("connection/a", "impl<S: Stream> Connection<S> {}", 1),
         ("connection/a", "use crate::clients::running::Running;", 0),
         ("memory/a", "use crate::clients::running::Running;", 1),
-        ("running/a", "use quorate_peers::socket::Stream;", 1),
+        ("running/a", "use quorate_peers::net::socket::Stream;", 1),
         ("running/a", "pub(super) const A: u8 = 0;", 0),
         ("running/a", "struct A {\n    pub(super) b: u8,\n    pub c: u8,\n    d: u8,\n}", 2),
     ] {

@@ -13,7 +13,7 @@ use quorate_kv::{Failure, Query, Reply};
 use quorate_peers::forwarding::{
     BatchId, Packet, RequestError, RequestId, Requests, SessionCommand, SessionReply,
 };
-use quorate_peers::snapshots::requested;
+use quorate_peers::mesh::snapshots::requested;
 use quorate_replica::Operation;
 use quorate_runtime::Part;
 use serde::Serialize;

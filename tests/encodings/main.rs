@@ -19,7 +19,7 @@ use quorate_cluster::notation::Notation;
 use quorate_core::{Addresses, Configuration, Founders, LogId, Member, ServerId, ServerSet, State};
 // The module `message` resolves these names in its own crate.
 #[cfg(feature = "servers")]
-use quorate_peers::{frame, handshake};
+use quorate_peers::{handshake, net};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! The encodings of the full server: its messages and its write-ahead log.
 
 use crate::values::{self, server};
-use crate::{for_seeds, frame, message};
+use crate::{for_seeds, message, net};
 use quorate_cluster::notation::Notation;
 use quorate_core::{
     AbstractAction, Envelope, Index, Input, Log, LogId, Message, Parameters, Snapshot, State,
@@ -14,7 +14,7 @@ use std::path::Path;
 
 /// Returns a message as its receiver decodes it.
 fn transmitted(envelope: &Envelope<u64>) -> Envelope<u64> {
-    let (mut bytes, mut frames) = (Vec::new(), frame::Decoder::new(1 << 20));
+    let (mut bytes, mut frames) = (Vec::new(), net::frame::Decoder::new(1 << 20));
     message::encode(&mut bytes, 1 << 20, envelope).expect("encoded");
     frames.feed(&bytes);
     match message::decode(frames.next_frame().expect("intact").expect("whole")) {

@@ -4,7 +4,7 @@ use crate::journal::WirePacket;
 use quorate_core::ServerId;
 use quorate_peers::certificates::Certificates;
 use quorate_peers::handshake::Identity;
-use quorate_peers::network::{Network, PeerStatus};
+use quorate_peers::mesh::network::{Network, PeerStatus};
 use quorate_runtime::{ClusterStatus, SnapshotSource};
 use std::sync::{Arc, Mutex, MutexGuard};
 

@@ -8,7 +8,7 @@ use crate::journal::{Batch, Command, Journal, Machine, Reply, Request, WirePacke
 use crate::network::FakeNetwork;
 use quorate_core::{Configuration, LogId, ServerId};
 use quorate_peers::forwarding::{PeerLinks, PeerTransport, PendingBatch, RouteResult, Router};
-use quorate_peers::network::{Event, Handlers};
+use quorate_peers::mesh::network::{Event, Handlers};
 use quorate_runtime::sync::Gauge;
 use quorate_runtime::{
     Budget, Client, ClusterStatus, Config, Error, MessageSink, NEWEST_VERSION, Operation, Origin,

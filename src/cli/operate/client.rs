@@ -7,7 +7,7 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::values::host_and_port;
 use quorate_cluster::CollectMap;
 use quorate_kv::resp::{self, Value, decode};
-use quorate_peers::tls_stream::MaybeTlsStream;
+use quorate_peers::net::tls_stream::MaybeTlsStream;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{self, Read, Write};

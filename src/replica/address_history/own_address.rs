@@ -15,8 +15,8 @@
 
 use super::{AddressHistory, Start, is_name, listed_address};
 use quorate_core::{Member, ServerId};
-use quorate_peers::addresses::Overrides;
-use quorate_peers::addressing::{Addressing, Whereabouts};
+use quorate_peers::mesh::addresses::Overrides;
+use quorate_peers::mesh::addressing::{Addressing, Whereabouts};
 use quorate_runtime::ReplySlot;
 use quorate_runtime::sync::{log_safely, thread};
 use quorate_wal::{RealFiles, WalError};

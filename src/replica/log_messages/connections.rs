@@ -3,7 +3,7 @@
 use super::RefusalLog;
 use crate::config::Config;
 use crate::startup::Progress;
-use quorate_peers::network::Event;
+use quorate_peers::mesh::network::Event;
 use quorate_wal::Recovered;
 use std::net::SocketAddr;
 use std::sync::Arc;

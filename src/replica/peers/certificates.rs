@@ -13,10 +13,11 @@
 //!
 //! A certificate names one id, so a stolen one impersonates only one server.
 
-use crate::connect::{connect, left};
-use crate::pem;
-use crate::tls_stream::MaybeTlsStream;
-use crate::validity::{Chain, not_after};
+pub(crate) mod pem;
+mod validity;
+
+use crate::net::connect::{connect, left};
+use crate::net::tls_stream::MaybeTlsStream;
 use mio::net::TcpStream;
 use quorate_core::ServerId;
 use quorate_runtime::sync::{OnceLock, RwLock};
@@ -33,11 +34,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use validity::{Chain, not_after};
 
 #[doc(hidden)]
-pub use crate::pem::dns_names;
+pub use pem::dns_names;
 #[doc(hidden)]
-pub use crate::validity::Expiries;
+pub use validity::Expiries;
 
 /// The name in the certificates of all servers.
 pub const ANY_SERVER: &str = "quorate.internal";

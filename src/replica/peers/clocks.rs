@@ -25,6 +25,7 @@
 //! No step depends on which server leads, or on anything from before a restart. `clock_exchange`
 //! takes the samples.
 
+pub(crate) mod exchange;
 #[cfg(test)]
 mod tests;
 

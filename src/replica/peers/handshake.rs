@@ -26,6 +26,7 @@
 //! knows the name of the cluster can claim to be one of its servers.
 
 mod error;
+pub mod introduction;
 #[cfg(test)]
 mod tests;
 
@@ -33,9 +34,9 @@ pub(crate) use error::RETIRED;
 pub use error::{HandshakeError, Refusal};
 
 use crate::certificates::{certified_name, operator_name};
-use crate::exits::ExitHints;
-use crate::frame::{self, Decoder, FrameError};
-use crate::socket::Stream;
+use crate::mesh::exits::ExitHints;
+use crate::net::frame::{self, Decoder, FrameError};
+use crate::net::socket::Stream;
 use quorate_core::{
     Founders, Founding, Index, InvalidConfiguration, Member, Membership, ServerId, Stage,
 };

@@ -31,82 +31,38 @@
 //! - Without certificates, peers are not authenticated. The peer port must then be reachable only
 //!   by the cluster's servers.
 
-mod accepted;
-#[doc(hidden)]
-pub mod addresses;
-#[doc(hidden)]
-pub mod addressing;
-mod backoff;
 pub mod certificates;
-mod clock_exchange;
 mod clocks;
-mod connect;
-mod dialer;
-mod dialers;
-mod duplicates;
 #[doc(hidden)]
 pub mod encoding;
-#[doc(hidden)]
-pub mod event_loop;
-mod exits;
 pub mod forwarding;
 #[doc(hidden)]
-pub mod frame;
-mod gap;
-#[doc(hidden)]
 pub mod handshake;
-#[doc(hidden)]
-pub mod host_addresses;
-#[doc(hidden)]
-pub mod introduction;
-mod local;
-mod loop_thread;
 #[doc(hidden)]
 pub mod mesh;
 mod message;
 #[doc(hidden)]
-pub mod network;
-mod output;
-mod panic_report;
-mod peer;
-mod peer_set;
-mod pem;
-#[doc(hidden)]
-pub mod poll;
-mod probes;
+pub mod net;
 mod replicated;
-mod reverse_channel;
 mod rewrite;
 #[doc(hidden)]
-pub mod sender;
-#[doc(hidden)]
 pub mod sessions;
-mod sign_of_life;
-#[doc(hidden)]
-pub mod snapshots;
-#[doc(hidden)]
-pub mod socket;
 #[doc(hidden)]
 pub mod testing;
-#[doc(hidden)]
-pub mod tls_stream;
-#[doc(hidden)]
-pub mod turn;
-mod validity;
 mod weight;
 
 #[doc(hidden)]
 pub use clocks::{ClockBounds, ClockReading};
-pub use event_loop::FoundingError;
-pub use frame::FrameError;
+pub use handshake::introduction::IntroductionError;
 pub use handshake::{HandshakeError, Refusal, Versions};
-pub use introduction::IntroductionError;
 pub use mesh::StartError;
+pub use mesh::event_loop::FoundingError;
+pub use mesh::peer::Timings;
+#[doc(hidden)]
+pub use mesh::peer::{Config, validate_peers};
 #[doc(hidden)]
 pub use message::{MessageKind, Overtaking, PeerMessage};
-pub use peer::Timings;
-#[doc(hidden)]
-pub use peer::{Config, validate_peers};
+pub use net::frame::FrameError;
 #[doc(hidden)]
 pub use weight::weigh;
 

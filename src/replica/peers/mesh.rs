@@ -11,32 +11,49 @@
 //! handshake, which state each server's bootstrap stage ([`MeshThread::found`]).
 //! [`quorate_core::Founding`] decides the next stage.
 
-use crate::addresses::Overrides;
-use crate::addressing::Addressing;
+pub mod addresses;
+pub mod addressing;
+mod duplicates;
+pub mod event_loop;
+pub(crate) mod exits;
+mod local;
+mod loop_thread;
+pub mod network;
+mod output;
+mod panic_report;
+pub(crate) mod peer;
+mod peer_set;
+pub mod sender;
+pub(crate) mod slow_links;
+pub mod snapshots;
+pub mod turn;
+
 use crate::certificates::Certificates;
 use crate::clocks::ClockReading;
-use crate::event_loop::{EventLoop, FoundingError};
 use crate::handshake::Identity;
-use crate::host_addresses::{AnsweredIp, connect_to_any};
-use crate::loop_thread::{Inbox, LoopThread};
 use crate::message::PeerMessage;
-use crate::network::{Event, Handlers};
-use crate::peer::Config;
-use crate::poll::{Acceptor, PollEvents, poll_with_inbox};
-use crate::sender::Sender;
-use crate::snapshots::{self, PeerSnapshots, SnapshotRequest};
-use crate::socket::Sockets;
-use crate::tls_stream::MaybeTlsStream;
-use crate::turn::{Dial, Messages, Received};
+use crate::net::host_addresses::{AnsweredIp, connect_to_any};
+use crate::net::poll::{Acceptor, PollEvents, poll_with_inbox};
+use crate::net::socket::Sockets;
+use crate::net::tls_stream::MaybeTlsStream;
+use addresses::Overrides;
+use addressing::Addressing;
+use event_loop::{EventLoop, FoundingError};
+use loop_thread::{Inbox, LoopThread};
 use mio::Poll;
 use mio::net::TcpStream;
+use network::{Event, Handlers};
+use peer::Config;
 use quorate_core::{Envelope, Stage};
 use quorate_runtime::sync::thread;
+use sender::Sender;
+use snapshots::{PeerSnapshots, SnapshotRequest};
 use std::fmt;
 use std::io::{self, Write};
 use std::net::{self, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use turn::{Dial, Messages, Received};
 
 /// The longest sleep during the bootstrap, which bounds how long cancelling it takes.
 const FOUNDING_POLL: Duration = Duration::from_millis(100);
@@ -187,7 +204,7 @@ impl MeshThread {
     }
 
     /// Prepares the connections as [`MeshThread::new`] does. See
-    /// [`Announcement::is_advertised`](crate::addresses::Announcement::is_advertised).
+    /// [`Announcement::is_advertised`](crate::mesh::addresses::Announcement::is_advertised).
     ///
     /// # Errors
     /// As for [`MeshThread::new`].

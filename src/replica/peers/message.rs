@@ -1,6 +1,6 @@
 //! The encoding of packets between servers.
 
-use crate::frame::{self, FrameError};
+use crate::net::frame::{self, FrameError};
 use crate::rewrite;
 use postcard::ser_flavors::Flavor;
 use quorate_core::{Envelope, LogPosition, Message, Round, ServerId, Term};

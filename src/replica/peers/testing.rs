@@ -1,7 +1,7 @@
 //! Identities and blocking handshakes, for the tests of this crate and its dependents.
 
-use crate::frame::Decoder;
 use crate::handshake::{self, HandshakeError, Hello, Identity};
+use crate::net::frame::Decoder;
 use quorate_core::{Addresses, Founders, LogId, Member, ServerId, Stage};
 use quorate_runtime::NEWEST_VERSION;
 use std::io::{self, Read, Write};

@@ -12,8 +12,8 @@ use quorate_core::{
     Round, Stage, Term, Write,
 };
 use quorate_kv::commands::COMMANDS;
-use quorate_peers::frame::HEADER;
 use quorate_peers::handshake::{Hello, Identity, refusal, removal};
+use quorate_peers::net::frame::HEADER;
 use quorate_wal::testing::{SimulatedFiles, init_started};
 use quorate_wal::{Options, Wal};
 use std::path::Path;

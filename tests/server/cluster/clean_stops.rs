@@ -3,7 +3,7 @@
 use crate::harness::HARNESS;
 use quorate_kv::resp::{Value, decode};
 use quorate_peers::certificates::Certificates;
-use quorate_peers::tls_stream::MaybeTlsStream;
+use quorate_peers::net::tls_stream::MaybeTlsStream;
 use quorate_server_support::Cluster;
 use quorate_support::{Signal, TIMEOUT, signal, wait_until};
 use std::fs;

@@ -8,8 +8,8 @@
 //! With TLS, a proxy handles each record like a frame. No record after a lost one can be decrypted.
 //! So the receiver closes the connection when the next record arrives, and the sender dials again.
 
-use quorate_peers::frame::HEADER;
 use quorate_peers::handshake::MAGIC;
+use quorate_peers::net::frame::HEADER;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};

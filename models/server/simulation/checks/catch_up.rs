@@ -17,7 +17,7 @@ use crate::violation::{ENTRIES_CROSS_ONCE, Violation};
 use crate::world::World;
 use crate::world::arrivals::{Arrival, Batch, Content};
 use quorate_core::{Index, ServerId, Term};
-use quorate_peers::network::Event as PeerEvent;
+use quorate_peers::mesh::network::Event as PeerEvent;
 use std::collections::BTreeMap;
 use std::mem;
 

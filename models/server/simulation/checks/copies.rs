@@ -3,7 +3,7 @@
 use crate::coverage::{Coverage, Rule};
 use crate::violation::{COPIES_ARE_REFUSED, Violation};
 use crate::world::World;
-use quorate_peers::network::Event as PeerEvent;
+use quorate_peers::mesh::network::Event as PeerEvent;
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -7,7 +7,7 @@ use crate::violation::{CORRECT_SERVERS_CONNECT, Violation};
 use crate::world::World;
 use crate::world::fault_states::COPY_PORT;
 use crate::world::machine::Machine;
-use quorate_peers::network::Event as PeerEvent;
+use quorate_peers::mesh::network::Event as PeerEvent;
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -115,7 +115,7 @@ mod tests {
     use crate::testing::{begin, calm_plan, started};
     use crate::time::SECOND;
     use crate::world::disturbances::LATE_HELLO;
-    use quorate_peers::network::Event as PeerEvent;
+    use quorate_peers::mesh::network::Event as PeerEvent;
 
     #[test]
     fn long_hang_excuses_only_the_timeouts_of_its_own_connections() {

@@ -9,7 +9,7 @@ use crate::violation::{REPLIES_FIT_REQUESTS, Violation};
 use crate::workload::history::{Call, Recorder};
 use crate::world::network::{SimulatedSockets, SimulatedStream};
 use quorate_kv::resp::{self, Value};
-use quorate_peers::socket::Sockets;
+use quorate_peers::net::socket::Sockets;
 use std::collections::VecDeque;
 use std::io::{ErrorKind, Read, Write};
 

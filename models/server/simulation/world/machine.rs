@@ -9,7 +9,7 @@ use crate::world::process::{KvServer, Process, ServerSettings, Surroundings};
 use crate::world::snapshots::SharedSnapshots;
 use quorate_core::ServerId;
 use quorate_core::{Index, Term};
-use quorate_peers::network::Event as PeerEvent;
+use quorate_peers::mesh::network::Event as PeerEvent;
 use quorate_runtime::Status;
 use quorate_wal::testing::SimulatedFiles;
 use std::sync::PoisonError;

@@ -16,8 +16,8 @@ use crate::address::CLIENTS;
 use crate::time::Time;
 #[cfg(test)]
 use crate::world::digest::Digests;
-use quorate_peers::socket::{Readiness, Sockets, Stream};
-use quorate_peers::turn::Dial;
+use quorate_peers::mesh::turn::Dial;
+use quorate_peers::net::socket::{Readiness, Sockets, Stream};
 use std::io::{self, ErrorKind, Read, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -2,7 +2,7 @@
 
 use crate::cli::shell::values::{Expected, host_and_port, is_destination, without_url};
 use quorate_core::Addresses;
-use quorate_peers::addresses::{is_wildcard, with_peer_address};
+use quorate_peers::mesh::addresses::{is_wildcard, with_peer_address};
 use std::net::SocketAddr;
 
 /// The longest name in the DNS, with a colon and a port.

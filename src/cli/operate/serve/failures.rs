@@ -6,8 +6,8 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::ServerId;
-use quorate_peers::event_loop::FoundingError;
 use quorate_peers::mesh;
+use quorate_peers::mesh::event_loop::FoundingError;
 use quorate_replica::OpenError;
 use quorate_replica::membership::MembershipError;
 use quorate_runtime::{Cause, StartFailure};

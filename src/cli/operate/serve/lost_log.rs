@@ -6,7 +6,7 @@
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::{Conflict, Index, ServerId};
 use quorate_peers::Refusal;
-use quorate_peers::network::Event;
+use quorate_peers::mesh::network::Event;
 use quorate_server::with_options;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -30,7 +30,7 @@ use first_start::FirstStart;
 use logging::LogFormat;
 use lost_log::LostLog;
 use quorate_core::{Addresses, ServerId};
-use quorate_peers::network::Event;
+use quorate_peers::mesh::network::Event;
 use quorate_replica::Config;
 use quorate_replica::log_messages::{log_opened, progress_log};
 use quorate_replica::startup::Startup;

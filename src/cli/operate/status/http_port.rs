@@ -4,7 +4,7 @@ use crate::cli::operate::client::ClientError;
 use crate::cli::operate::known_cluster::Contact;
 use crate::cli::operate::status_page;
 use crate::cli::shell::exit::{Exit, Failure};
-use quorate_peers::addresses::with_host_of;
+use quorate_peers::mesh::addresses::with_host_of;
 use serde_json::Value;
 
 /// Returns the client address of the server with this HTTP port, if the same server answers there.

@@ -10,7 +10,6 @@ mod transport;
 
 pub use transport::PeerTransport;
 
-use crate::addresses::{Announcement, Overrides};
 use crate::clocks::{ClockBounds, ClockReading};
 use crate::encoding::{MAX_REQUEST, read_back};
 use crate::forwarding::calls::Calls;
@@ -19,9 +18,10 @@ use crate::forwarding::packet::{BatchId, Header, Incoming, Packet, PacketOf, Req
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::table::{Destination, Forwarded};
 use crate::forwarding::unsent_results::UnsentResults;
+use crate::handshake::introduction::{self, IntroductionError};
 use crate::handshake::{HandshakeError, Identity};
-use crate::introduction::{self, IntroductionError};
-use crate::network::{Connect, Event, Network, PeerStatus};
+use crate::mesh::addresses::{Announcement, Overrides};
+use crate::mesh::network::{Connect, Event, Network, PeerStatus};
 use crate::replicated::Replicated;
 use quorate_core::{Configuration, Index, ServerId};
 use quorate_runtime::sync::{Gauge, Mutex, OnceLock, ReadGuard, RwLock, log_safely};

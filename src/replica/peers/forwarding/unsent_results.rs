@@ -3,12 +3,12 @@
 //! A connection drops packets while too many bytes wait for it. The other server would ask again only
 //! after a second, and a burst of large replies would then be dropped again. So if large replies to
 //! reads are dropped, the leader answers `Busy` instead, which is small enough to
-//! [overtake](crate::reverse_channel) the backlog. The results of writes are never replaced, because
+//! [overtake](crate::mesh::slow_links::reverse_channel) the backlog. The results of writes are never replaced, because
 //! `Busy` denies an effect.
 
 use crate::forwarding::error::{RouteError, RouteResult};
 use crate::forwarding::packet::{Header, Packet};
-use crate::reverse_channel;
+use crate::mesh::slow_links::reverse_channel;
 
 /// The bytes of replies from which a packet may be too large to overtake a backlog itself.
 const LARGE: usize = reverse_channel::MAX_FRAME / 2;

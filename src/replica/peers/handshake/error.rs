@@ -1,7 +1,7 @@
 //! The reasons why a handshake fails, worded for the logs of both servers.
 
 use super::Versions;
-use crate::frame::FrameError;
+use crate::net::frame::FrameError;
 use quorate_core::{Conflict, Index, ServerId};
 use std::fmt;
 

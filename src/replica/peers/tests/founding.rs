@@ -3,8 +3,8 @@
 use crate::common::*;
 use quorate_core::{Conflict, Founders, LogId, ServerId, Stage};
 use quorate_peers::Config;
-use quorate_peers::event_loop::FoundingError;
 use quorate_peers::handshake::Identity;
+use quorate_peers::mesh::event_loop::FoundingError;
 use quorate_peers::mesh::{Mesh, MeshThread};
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -30,7 +30,8 @@ impl Running {
         let (told, stopped) = (Arc::clone(&lines), Arc::clone(&stop));
         let thread = thread::spawn(move || {
             let mut recorded = Vec::new();
-            let observer = |event: &quorate_peers::network::Event| told.push(event.to_string());
+            let observer =
+                |event: &quorate_peers::mesh::network::Event| told.push(event.to_string());
             let mut mesh = MeshThread::new(Config::new(me, peers), listener).expect("it is valid");
             let record = |stage: &Stage| {
                 recorded.push(stage.clone());

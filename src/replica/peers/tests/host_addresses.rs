@@ -1,6 +1,6 @@
 //! Attempts to connect to a name with two addresses. A closure stands in for the sockets.
 
-use quorate_peers::host_addresses::{AnsweredIp, connect_to_any};
+use quorate_peers::net::host_addresses::{AnsweredIp, connect_to_any};
 use std::io;
 use std::io::ErrorKind::{
     self, ConnectionRefused, ConnectionReset, NetworkUnreachable, TimedOut, Unsupported,

@@ -3,11 +3,11 @@
 use crate::common::*;
 use quorate_core::{Founders, Index, LogId, LogPosition, Message, ServerSet, Stage};
 use quorate_peers::certificates::Certificates;
-use quorate_peers::frame::{self, FrameError};
 use quorate_peers::handshake::Identity;
-use quorate_peers::introduction;
+use quorate_peers::handshake::introduction;
+use quorate_peers::mesh::network::{Handlers, Network};
 use quorate_peers::mesh::{Mesh, StartError};
-use quorate_peers::network::{Handlers, Network};
+use quorate_peers::net::frame::{self, FrameError};
 use quorate_peers::testing::{accept, connect};
 use quorate_peers::{ClockBounds, ClockReading, Config};
 use quorate_runtime::ClusterStatus;
@@ -436,7 +436,7 @@ fn silent_peer_is_disconnected_and_an_idle_one_is_not() {
     first.wait_for_line("the connection from n3 ended: silent for 2s");
     // For the same time, the idle peer has sent only keepalives.
     let has_ended =
-        |event: &quorate_peers::network::Event| event.to_string().contains("from n2 ended");
+        |event: &quorate_peers::mesh::network::Event| event.to_string().contains("from n2 ended");
     assert!(!first.events.all().iter().any(has_ended));
     drop(second);
 }

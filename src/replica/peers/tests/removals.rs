@@ -3,10 +3,10 @@
 use crate::common::{Packet, Server, config, identity, ignore, listen, member, server};
 use quorate_core::{Founders, Index, LogPosition, ServerId, ServerSet, Snapshot, Term};
 use quorate_peers::certificates::Certificates;
-use quorate_peers::introduction;
+use quorate_peers::handshake::introduction;
 use quorate_peers::mesh::Mesh;
-use quorate_peers::network::{Handlers, Network, WriteState};
-use quorate_peers::snapshots::fetch_state;
+use quorate_peers::mesh::network::{Handlers, Network, WriteState};
+use quorate_peers::mesh::snapshots::fetch_state;
 use quorate_peers::testing::connect;
 use quorate_runtime::memory::Disk;
 use quorate_runtime::{ClusterStatus, Part, RetiredIds, Storage};

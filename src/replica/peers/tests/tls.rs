@@ -5,7 +5,7 @@ use quorate_peers::certificates::{
     ANY_SERVER, Certificates, Expiries, FILES, certified_name, expiry, operator_name,
 };
 use quorate_peers::mesh::Mesh;
-use quorate_peers::snapshots::fetch_state;
+use quorate_peers::mesh::snapshots::fetch_state;
 use rcgen::{BasicConstraints, CertificateParams, CustomExtension, DnType, IsCa, Issuer, KeyPair};
 use std::fs;
 use std::path::{Path, PathBuf};

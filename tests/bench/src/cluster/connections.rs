@@ -8,8 +8,8 @@
 use mio::{Events, Poll};
 use quorate_kv::resp::{Value, decode, write_array, write_bulk};
 use quorate_peers::certificates::Certificates;
-use quorate_peers::socket::{Sockets, Stream};
-use quorate_peers::tls_stream::MaybeTlsStream;
+use quorate_peers::net::socket::{Sockets, Stream};
+use quorate_peers::net::tls_stream::MaybeTlsStream;
 use std::io::{self, ErrorKind, Read, Write};
 use std::time::{Duration, Instant};
 

@@ -2,7 +2,7 @@
 
 use super::PeerLinks;
 use crate::forwarding::packet::{Packet, PacketOf};
-use crate::network::{Connect, Handlers};
+use crate::mesh::network::{Connect, Handlers};
 use crate::replicated::Replicated;
 use crate::rewrite;
 use quorate_core::{Envelope, ServerId, Snapshot};

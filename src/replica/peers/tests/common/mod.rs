@@ -6,7 +6,7 @@ use quorate_core::{
 };
 use quorate_peers::handshake::Identity;
 use quorate_peers::mesh::Mesh;
-use quorate_peers::network::{Event, Handlers, Network, PeerStatus};
+use quorate_peers::mesh::network::{Event, Handlers, Network, PeerStatus};
 use quorate_peers::{Config, testing};
 use std::net::TcpListener;
 use std::sync::{Arc, Condvar, Mutex};

@@ -5,19 +5,19 @@
 //! keeps reading for a moment: if unread bytes were left, the system would reset the connection,
 //! and the peer could lose the reason.
 
-use crate::duplicates::Process;
-use crate::frame::{self, Decoder};
+use crate::handshake::introduction::reachable;
 use crate::handshake::{self, LIMIT, Refusal, Supplement};
-use crate::introduction::reachable;
-use crate::local::{Admission, Local};
+use crate::mesh::duplicates::Process;
+use crate::mesh::local::{Admission, Local};
+use crate::mesh::network::Event;
+use crate::mesh::peer_set::Peers;
+use crate::mesh::slow_links::reverse_channel::{self, ReverseChannel};
+use crate::mesh::slow_links::sign_of_life::SignOfLife;
+use crate::mesh::snapshots;
+use crate::mesh::turn::{Context, Dial, NewPeer, Received};
 use crate::message::{self, Content, InvalidInput, PeerMessage};
-use crate::network::Event;
-use crate::peer_set::Peers;
-use crate::reverse_channel::{self, ReverseChannel};
-use crate::sign_of_life::SignOfLife;
-use crate::snapshots;
-use crate::socket::{Next, ReadResult, Readiness, Socket, Stream};
-use crate::turn::{Context, Dial, NewPeer, Received};
+use crate::net::frame::{self, Decoder};
+use crate::net::socket::{Next, ReadResult, Readiness, Socket, Stream};
 use quorate_core::{Index, ServerId, Stage};
 use quorate_runtime::Origin;
 use std::net::SocketAddr;

@@ -8,7 +8,7 @@
 //! wherever the thread pauses.
 
 use crate::clocks::{ClockReading, Clocks, MAX_AGE};
-use crate::frame::{self, FrameError};
+use crate::net::frame::{self, FrameError};
 use quorate_core::ServerId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -2,10 +2,10 @@
 //!
 //! The mesh implements [`Network`] on sockets. A simulation can implement it in memory.
 
-use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
 use crate::clocks::{ClockBounds, ClockReading};
 use crate::handshake::{Identity, RETIRED};
+use crate::mesh::addresses::{Announcement, Overrides};
 use quorate_core::{Index, ServerId};
 use quorate_runtime::{ClusterStatus, Origin, RetiredIds, SnapshotSource, SnapshotStore};
 use std::fmt;

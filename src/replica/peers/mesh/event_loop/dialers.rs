@@ -8,10 +8,10 @@
 //! long as it is connected. A server whose address a peer relays is a guest too, for the time that
 //! it needs to connect.
 
-use crate::dialer::Dialer;
-use crate::peer::Peer;
-use crate::peer_set::Peers;
-use crate::turn::NewPeer;
+use crate::mesh::event_loop::dialer::Dialer;
+use crate::mesh::peer::Peer;
+use crate::mesh::peer_set::Peers;
+use crate::mesh::turn::NewPeer;
 use quorate_core::ServerId;
 use quorate_runtime::ClusterStatus;
 use std::collections::BTreeMap;

@@ -1,11 +1,11 @@
 //! The state that the event loop of a server shares with the sending threads.
 
-use crate::addresses::Overrides;
 use crate::clocks::Clocks;
-use crate::duplicates::Duplicates;
-use crate::exits::Exits;
-use crate::peer::{Config, Peer, count};
-use crate::reverse_channel::ReverseChannels;
+use crate::mesh::addresses::Overrides;
+use crate::mesh::duplicates::Duplicates;
+use crate::mesh::exits::Exits;
+use crate::mesh::peer::{Config, Peer, count};
+use crate::mesh::slow_links::reverse_channel::ReverseChannels;
 use quorate_core::ServerId;
 use quorate_runtime::sync::{Guard, Mutex, RwLock};
 use quorate_runtime::{ClusterStatus, RetiredIds};
@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// The peers of a server, shared by its event loop and the sending threads.
 pub struct Peers<S> {
     pub(crate) config: Config,
-    /// See [`Announcement::is_advertised`](crate::addresses::Announcement::is_advertised).
+    /// See [`Announcement::is_advertised`](crate::mesh::addresses::Announcement::is_advertised).
     pub(crate) is_advertised: bool,
     pub(crate) reverse: ReverseChannels,
     /// The list is replaced as a whole.

@@ -7,20 +7,20 @@
 //!
 //! Each server dials its own connection, so simultaneous connections need no tie-break.
 
-use crate::addresses::Answer;
-use crate::backoff::Backoff;
-use crate::clock_exchange::CLOCK_EXCHANGE;
-use crate::duplicates::Process;
-use crate::frame::Decoder;
+use crate::clocks::exchange::CLOCK_EXCHANGE;
 use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};
-use crate::host_addresses::AnsweredIp;
+use crate::mesh::addresses::Answer;
+use crate::mesh::duplicates::Process;
+use crate::mesh::event_loop::backoff::Backoff;
+use crate::mesh::network::Event;
+use crate::mesh::output::Output;
+use crate::mesh::peer::{Peer, Timings, count};
+use crate::mesh::slow_links::reverse_channel;
+use crate::mesh::turn::{Context, Dial};
 use crate::message::PACKET;
-use crate::network::Event;
-use crate::output::Output;
-use crate::peer::{Peer, Timings, count};
-use crate::reverse_channel;
-use crate::socket::{ReadResult, Readiness, Socket, Stream};
-use crate::turn::{Context, Dial};
+use crate::net::frame::Decoder;
+use crate::net::host_addresses::AnsweredIp;
+use crate::net::socket::{ReadResult, Readiness, Socket, Stream};
 use quorate_core::ServerId;
 use quorate_runtime::Origin;
 use std::collections::BTreeMap;

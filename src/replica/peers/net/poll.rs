@@ -1,7 +1,7 @@
 //! Readiness polling and accepting with `mio`, for event loops on real sockets.
 
-use crate::socket::{Readiness, Sockets};
-use crate::tls_stream::MaybeTlsStream;
+use crate::net::socket::{Readiness, Sockets};
+use crate::net::tls_stream::MaybeTlsStream;
 use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Token, Waker};

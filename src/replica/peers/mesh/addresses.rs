@@ -11,7 +11,7 @@
 //! attempt at its previous one ends after 250 ms. An address that has timed out is tried last from
 //! then on, until it answers.
 
-use crate::introduction::reachable;
+use crate::handshake::introduction::reachable;
 use quorate_core::{Addresses, ServerId};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -1,16 +1,16 @@
 //! The sending half of the network, which any thread can call.
 
-use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
 use crate::clocks::{ClockBounds, ClockReading};
 use crate::handshake::Identity;
-use crate::loop_thread::LoopThread;
+use crate::mesh::addresses::{Announcement, Overrides};
+use crate::mesh::loop_thread::LoopThread;
+use crate::mesh::network::{Event, Handlers, Network, PeerStatus, ReportPanic};
+use crate::mesh::output::SendLimits;
+use crate::mesh::peer::count;
+use crate::mesh::peer_set::Peers;
 use crate::message::PeerMessage;
-use crate::network::{Event, Handlers, Network, PeerStatus, ReportPanic};
-use crate::output::SendLimits;
-use crate::peer::count;
-use crate::peer_set::Peers;
-use crate::socket::Stream;
+use crate::net::socket::Stream;
 use quorate_core::ServerId;
 use quorate_runtime::{ClusterStatus, RetiredIds, SnapshotSource};
 use std::sync::Arc;

@@ -5,9 +5,9 @@
 //! ends with the answer.
 
 use crate::certificates::Certificates;
-use crate::frame::{Decoder, HEADER};
 use crate::handshake::{self, HandshakeError, Hello, Identity, LIMIT};
-use crate::tls_stream::MaybeTlsStream;
+use crate::net::frame::{Decoder, HEADER};
+use crate::net::tls_stream::MaybeTlsStream;
 use quorate_core::{Addresses, LogId, Member, ServerId, Stage};
 use quorate_runtime::NEWEST_VERSION;
 use std::fmt;

@@ -3,7 +3,7 @@
 //! The network starts before its server, so the panic may come before its receiver. Whichever of the
 //! two comes second makes the report.
 
-use crate::network::ReportPanic;
+use crate::mesh::network::ReportPanic;
 use quorate_runtime::sync::Mutex;
 
 /// The text of a panic, or its receiver, until the other one is known.

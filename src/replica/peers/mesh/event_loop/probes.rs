@@ -2,17 +2,17 @@
 //!
 //! An open socket does not show that a process still runs: its machine may have lost power, and old
 //! bytes may still arrive. A probe makes a new connection, so its answer is fresh. It sends the hello
-//! of [`introduction`](crate::introduction), which every server answers.
+//! of [`introduction`](crate::handshake::introduction), which every server answers.
 //!
 //! A probe without an answer shows nothing either: the address may be outdated, or a firewall may
 //! block new connections. The newcomer is then admitted only if no other process of that server is
 //! connected. Otherwise it must try again. The connection of a dead process ends within seconds.
 
-use crate::duplicates::Process;
-use crate::frame::Decoder;
 use crate::handshake::{self, Hello, Identity, LIMIT, Supplement};
-use crate::socket::{ReadResult, Readiness, Socket, Stream};
-use crate::turn::{Context, Dial};
+use crate::mesh::duplicates::Process;
+use crate::mesh::turn::{Context, Dial};
+use crate::net::frame::Decoder;
+use crate::net::socket::{ReadResult, Readiness, Socket, Stream};
 use quorate_core::Stage;
 use std::collections::BTreeMap;
 use std::io;

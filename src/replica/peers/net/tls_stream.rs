@@ -8,9 +8,9 @@
 //! So a cluster adopts TLS without new addresses. Only TLS 1.3 is offered, by rustls with ring,
 //! which builds with the C compiler that Rust needs for linking anyway.
 
-use crate::connect::left;
-use crate::pem::describe;
-use crate::socket::Stream;
+use crate::certificates::pem::describe;
+use crate::net::connect::left;
+use crate::net::socket::Stream;
 use mio::net::TcpStream;
 use rustls::pki_types::ServerName;
 use rustls::server::ParsedCertificate;

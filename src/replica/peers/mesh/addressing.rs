@@ -1,9 +1,9 @@
 //! A handle with which another thread sees where a server is found, and changes where it dials.
 
-use crate::addresses::Overrides;
-use crate::peer_set::Peers;
-use crate::tls_stream::MaybeTlsStream;
-use crate::turn::Messages;
+use crate::mesh::addresses::Overrides;
+use crate::mesh::peer_set::Peers;
+use crate::mesh::turn::Messages;
+use crate::net::tls_stream::MaybeTlsStream;
 use quorate_runtime::mailbox::Mailbox;
 use std::sync::Weak;
 

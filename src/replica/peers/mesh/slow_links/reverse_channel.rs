@@ -97,8 +97,8 @@ impl ReverseChannel {
 mod tests {
     use super::{MAX_FRAME, ReverseChannel, ReverseChannels};
     use crate::forwarding::{BatchId, Packet, Requests};
-    use crate::frame::Decoder;
     use crate::message::{Content, decode};
+    use crate::net::frame::Decoder;
     use quorate_core::{Envelope, Index, LogPosition, Message, Round, ServerId, Term};
 
     type Sample = Packet<String, String, ()>;

@@ -11,11 +11,11 @@
 //! Both sides use a thread for each connection, because files and these sockets block.
 
 use crate::certificates::Certificates;
-use crate::frame::{self, Decoder, FrameError, HEADER};
 use crate::handshake::Identity;
-use crate::introduction::{self, IntroductionError};
-use crate::peer_set::Peers;
-use crate::tls_stream::MaybeTlsStream;
+use crate::handshake::introduction::{self, IntroductionError};
+use crate::mesh::peer_set::Peers;
+use crate::net::frame::{self, Decoder, FrameError, HEADER};
+use crate::net::tls_stream::MaybeTlsStream;
 use quorate_core::{Index, LogPosition, ServerId, Snapshot, Term};
 use quorate_runtime::{Part, SnapshotData, SnapshotSource};
 use std::io::{self, BufWriter, ErrorKind, Read, Write};

@@ -1,7 +1,7 @@
 //! The identity that this server presents to its peers, its bootstrap state, and the peer
 //! incarnations that it has seen.
 
-use crate::clock_exchange::ClockExchange;
+use crate::clocks::exchange::ClockExchange;
 use crate::handshake::{Identity, Refusal};
 use quorate_core::{Conflict, Founding, Index, ServerId, Stage};
 use quorate_runtime::{ClusterStatus, RetiredIds};

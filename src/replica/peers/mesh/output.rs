@@ -4,10 +4,10 @@
 //! switch. If the socket takes no more, the rest waits here until the socket becomes writable.
 //! Packets for a peer without a connection wait for the end of the current attempt to connect.
 
-use crate::frame::{self, FrameError};
-use crate::gap::Gap;
+use crate::mesh::slow_links::gap::Gap;
 use crate::message::{self, CLOCK, KEEPALIVE, MessageKind, PeerMessage, Unsendable};
-use crate::socket::{Socket, Stream};
+use crate::net::frame::{self, FrameError};
+use crate::net::socket::{Socket, Stream};
 use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
@@ -225,7 +225,7 @@ impl<S: Stream> Output<S> {
 mod tests {
     use super::{Output, PeerMessage, SendLimits, Sent};
     use crate::forwarding::{BatchId, Packet, Requests};
-    use crate::socket::{Readiness, Stream};
+    use crate::net::socket::{Readiness, Stream};
     use quorate_core::{
         Entry, Envelope, Index, LogPosition, Message, Payload, Round, ServerId, Term,
     };

@@ -1,9 +1,9 @@
 //! The handle of the thread that runs the peer event loop.
 
-use crate::network::ReportPanic;
-use crate::panic_report::PanicReport;
-use crate::tls_stream::MaybeTlsStream;
-use crate::turn::Messages;
+use crate::mesh::network::ReportPanic;
+use crate::mesh::panic_report::PanicReport;
+use crate::mesh::turn::Messages;
+use crate::net::tls_stream::MaybeTlsStream;
 use quorate_runtime::mailbox::Mailbox;
 use quorate_runtime::sync::panic_text;
 use quorate_runtime::sync::thread::{self, JoinHandle};

@@ -12,21 +12,27 @@
 //! state each side's bootstrap stage. The owner of the event loop makes each stage durable
 //! ([`EventLoop::found`]).
 
-use crate::accepted::Accepted;
-use crate::addresses::Overrides;
+mod accepted;
+mod backoff;
+mod dialer;
+mod dialers;
+mod probes;
+
 use crate::clocks::ClockReading;
-use crate::dialer::Dialer;
-use crate::dialers::Dialers;
 use crate::handshake::Identity;
-use crate::local::Local;
+use crate::mesh::addresses::Overrides;
+use crate::mesh::local::Local;
+use crate::mesh::network::Event;
+use crate::mesh::peer::{Config, Peer};
+use crate::mesh::peer_set::Peers;
+use crate::mesh::snapshots::SnapshotRequest;
+use crate::mesh::turn::{Context, Dial, Messages, NewPeer, Received};
 use crate::message::PeerMessage;
-use crate::network::Event;
-use crate::peer::{Config, Peer};
-use crate::peer_set::Peers;
-use crate::probes::Probes;
-use crate::snapshots::SnapshotRequest;
-use crate::socket::{Next, Readiness};
-use crate::turn::{Context, Dial, Messages, NewPeer, Received};
+use crate::net::socket::{Next, Readiness};
+use accepted::Accepted;
+use dialer::Dialer;
+use dialers::Dialers;
+use probes::Probes;
 use quorate_core::{Conflict, ServerId, Stage};
 use quorate_runtime::{ClusterStatus, RetiredIds, Timing};
 use std::fmt;

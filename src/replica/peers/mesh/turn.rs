@@ -1,11 +1,11 @@
 //! The inputs and outputs of one turn of the event loop.
 
 use crate::handshake::Identity;
-use crate::host_addresses::AnsweredIp;
-use crate::local::Local;
-use crate::network::{Event, Handlers};
-use crate::peer_set::Peers;
-use crate::socket::Sockets;
+use crate::mesh::local::Local;
+use crate::mesh::network::{Event, Handlers};
+use crate::mesh::peer_set::Peers;
+use crate::net::host_addresses::AnsweredIp;
+use crate::net::socket::Sockets;
 use quorate_core::{LogPosition, ServerId};
 use quorate_runtime::mailbox::Content;
 use quorate_runtime::{Origin, Part};

@@ -1,10 +1,10 @@
 //! The configuration of a mesh, and the shared state of each peer.
 
-use crate::addresses::{AddressBook, Announcement, has_port};
 use crate::certificates::Certificates;
 use crate::handshake::Identity;
-use crate::network::PeerStatus;
-use crate::output::Output;
+use crate::mesh::addresses::{AddressBook, Announcement, has_port};
+use crate::mesh::network::PeerStatus;
+use crate::mesh::output::Output;
 use quorate_core::ServerId;
 use quorate_runtime::sync::{Flag, Gauge, Guard, Mutex};
 use std::collections::BTreeSet;
