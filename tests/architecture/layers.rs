@@ -18,7 +18,7 @@ struct Layers {
     remedy: &'static str,
 }
 
-const TABLE: [Layers; 4] = [
+const TABLE: [Layers; 5] = [
     Layers {
         folder: "src/cli/",
         order: &["shell", "verify", "operate", "mod"],
@@ -59,6 +59,29 @@ const TABLE: [Layers; 4] = [
         is_complete: true,
         exempts_tests: true,
         remedy: "move the item to the earlier module, or its user to the later one",
+    },
+    Layers {
+        folder: "src/replica/peers/",
+        order: &[
+            "replicated",
+            "encoding",
+            "weight",
+            "sessions",
+            "net",
+            "certificates",
+            "clocks",
+            "handshake",
+            "rewrite",
+            "message",
+            "mesh",
+            "forwarding",
+            "testing",
+            "lib",
+        ],
+        forbidden: &[],
+        is_complete: true,
+        exempts_tests: true,
+        remedy: "move the item to the lower of the two modules",
     },
     Layers {
         folder: "models/server/simulation/",

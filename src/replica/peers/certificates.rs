@@ -13,7 +13,7 @@
 //!
 //! A certificate names one id, so a stolen one impersonates only one server.
 
-pub(crate) mod pem;
+mod pem;
 mod validity;
 
 use crate::net::connect::{connect, left};

@@ -26,6 +26,7 @@
 //! knows the name of the cluster can claim to be one of its servers.
 
 mod error;
+pub(crate) mod exit_hints;
 pub mod introduction;
 #[cfg(test)]
 mod tests;
@@ -34,9 +35,9 @@ pub(crate) use error::RETIRED;
 pub use error::{HandshakeError, Refusal};
 
 use crate::certificates::{certified_name, operator_name};
-use crate::mesh::exits::ExitHints;
 use crate::net::frame::{self, Decoder, FrameError};
 use crate::net::socket::Stream;
+use exit_hints::ExitHints;
 use quorate_core::{
     Founders, Founding, Index, InvalidConfiguration, Member, Membership, ServerId, Stage,
 };

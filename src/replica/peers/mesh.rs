@@ -15,7 +15,7 @@ pub mod addresses;
 pub mod addressing;
 mod duplicates;
 pub mod event_loop;
-pub(crate) mod exits;
+mod exits;
 mod local;
 mod loop_thread;
 pub mod network;

@@ -1,5 +1,6 @@
 //! Reads certificates and keys from PEM files, and explains what is wrong with them.
 
+use crate::net::tls_stream::describe;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{CertificateError, Error};
@@ -97,22 +98,6 @@ pub(crate) fn invalid_certificate(error: Error) -> String {
         },
         _ => describe(&error),
     }
-}
-
-/// Describes a TLS error with a text that stays the same while its cause lasts.
-///
-/// The logs recognise a repeated problem by its text, and rustls would include the current time.
-pub(crate) fn describe(error: &Error) -> String {
-    let (what, time) = match error {
-        Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
-            ("expired: not valid after", not_after)
-        }
-        Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
-            ("not valid yet: not valid before", not_before)
-        }
-        _ => return error.to_string(),
-    };
-    format!("invalid peer certificate: certificate {what} {} (Unix time)", time.as_secs())
 }
 
 /// The error for Base64 that holds no certificate.

@@ -14,32 +14,9 @@
 //! ignore. **So no exit is reported while a voter has announced other timeouts, or none.** Releases
 //! without early elections announce none.
 
+use crate::handshake::exit_hints::{ElectionTimeouts, ExitHints};
 use quorate_core::{Configuration, ServerId};
-use quorate_runtime::Timing;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::time::Duration;
-
-/// The range of a server's election timeouts.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct ElectionTimeouts {
-    min: Duration,
-    max: Duration,
-}
-
-impl From<Timing> for ElectionTimeouts {
-    fn from(timing: Timing) -> ElectionTimeouts {
-        ElectionTimeouts { min: timing.election_min, max: timing.election_max }
-    }
-}
-
-/// The fields of a hello for this module.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct ExitHints {
-    /// The local port of the dialer's socket.
-    pub(crate) port: Option<u16>,
-    pub(crate) timeouts: ElectionTimeouts,
-}
 
 /// What the connections of one server reveal about the processes of its peers.
 #[derive(Default)]

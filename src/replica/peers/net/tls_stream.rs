@@ -8,13 +8,14 @@
 //! So a cluster adopts TLS without new addresses. Only TLS 1.3 is offered, by rustls with ring,
 //! which builds with the C compiler that Rust needs for linking anyway.
 
-use crate::certificates::pem::describe;
 use crate::net::connect::left;
 use crate::net::socket::Stream;
 use mio::net::TcpStream;
 use rustls::pki_types::ServerName;
 use rustls::server::ParsedCertificate;
-use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
+use rustls::{
+    CertificateError, ClientConnection, Connection, Error, ServerConfig, ServerConnection,
+};
 use socket2::SockRef;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{IpAddr, Shutdown};
@@ -310,4 +311,20 @@ impl Drop for MaybeTlsStream {
             self.end_writing();
         }
     }
+}
+
+/// Describes a TLS error with a text that stays the same while its cause lasts.
+///
+/// The logs recognise a repeated problem by its text, and rustls would include the current time.
+pub(crate) fn describe(error: &Error) -> String {
+    let (what, time) = match error {
+        Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
+            ("expired: not valid after", not_after)
+        }
+        Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
+            ("not valid yet: not valid before", not_before)
+        }
+        _ => return error.to_string(),
+    };
+    format!("invalid peer certificate: certificate {what} {} (Unix time)", time.as_secs())
 }
