@@ -13,7 +13,9 @@
 //!
 //! A certificate names one id, so a stolen one impersonates only one server.
 
+// Reads the files, and explains what is wrong with them.
 mod pem;
+// Finds the times at which a certificate and its authority expire.
 mod validity;
 
 use crate::net::connect::{connect, left};

@@ -22,8 +22,8 @@
 //!    server expires keys by `earliest`. So a right clock showed at most `t` when the request was
 //!    sent, and a right clock has reached `t` plus the time to live when the key expires.
 //!
-//! No step depends on which server leads, or on anything from before a restart. `clock_exchange`
-//! takes the samples.
+//! No step depends on which server leads, or on anything from before a restart. The module
+//! `exchange` takes the samples.
 
 pub(crate) mod exchange;
 #[cfg(test)]

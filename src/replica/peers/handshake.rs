@@ -24,6 +24,11 @@
 //! With certificates, each side compares the identity in a hello with the certificate of the other
 //! side ([`Identity::check_certificate`]). Without them, a program that reaches the peer port and
 //! knows the name of the cluster can claim to be one of its servers.
+//!
+//! # Parts
+//! - `error`: the reasons why a handshake fails.
+//! - `exit_hints`: the fields of a hello for early elections.
+//! - `introduction`: a handshake that only queries the identity of the other side.
 
 mod error;
 pub(crate) mod exit_hints;

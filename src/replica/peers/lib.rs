@@ -8,23 +8,20 @@
 //! in the interface of a replica. The other modules are documented in the source.
 //!
 //! # Reading order
-//! 1. `frame`: splits a byte stream into messages.
-//! 2. `handshake`: two servers identify each other, or refuse. `introduction`: one only queries
-//!    the other's identity.
-//! 3. `socket`: a nonblocking stream, real or simulated. `tls_stream`: the real one, with the
-//!    [`certificates`] of a server.
-//! 4. `event_loop`: the connections between all servers, without threads. `dialer` and `accepted`
-//!    are its two kinds of connections, and `output` holds the bytes for a peer. `dialers` finds
-//!    each peer at one of its `addresses`. On slow links, `sign_of_life` prevents elections,
-//!    `gap` holds back entries that a follower would reject, and `reverse_channel` lets reads
-//!    overtake large writes. `clocks` bounds the true time with the samples of `clock_exchange`.
-//!    `probes` and `duplicates` keep out a second process with the identity of a server.
-//! 5. `mesh`: the event loop on a thread, with the sockets of the operating system. `network`:
-//!    its interface. `host_addresses`: connects to a name with several IP addresses.
-//! 6. `snapshots`: snapshot transfers, on dedicated connections.
-//! 7. `sessions`: a retried command takes effect only once.
-//! 8. [`forwarding`]: forwards client requests to the leader. `encoding`: admits only values that
-//!    can be read back.
+//! Each module imports only those before it. The root file of a folder lists its parts.
+//!
+//! 1. `replicated`: the trait bounds of commands, queries and replies. `encoding`: admits only
+//!    values that can be read back. `weight`: estimates their memory.
+//! 2. `sessions`: a retried command takes effect only once.
+//! 3. `net`: sockets, TLS and frames.
+//! 4. [`certificates`]: the files with which servers and operators authenticate each other.
+//! 5. `clocks`: bounds the true time with the clocks of a majority.
+//! 6. `handshake`: two servers identify each other, or refuse.
+//! 7. `rewrite`: splits messages of the protocol, and derives heartbeats from them. `message`: the
+//!    encoding of packets.
+//! 8. `mesh`: the connections between all servers, and the event loop that drives them.
+//! 9. [`forwarding`]: forwards client requests to the leader.
+//! 10. `testing`: identities and blocking handshakes for tests.
 //!
 //! # Limitations
 //! - Messages can be lost. The protocol resends them.

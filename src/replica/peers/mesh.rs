@@ -1,4 +1,5 @@
-//! The mesh: runs the peer event loop on a thread, with real sockets.
+//! The mesh: the connections between all servers. This file runs their event loop on a thread, with
+//! real sockets.
 //!
 //! A [`Mesh`] sends packets to the other servers and hands received packets to its owner. It never
 //! blocks the sender, and its memory for a slow peer is bounded. In return, packets may be lost,
@@ -10,6 +11,19 @@
 //! **Bootstrap.** Before a cluster first starts, its servers exchange only the hellos of the
 //! handshake, which state each server's bootstrap stage ([`MeshThread::found`]).
 //! [`quorate_core::Founding`] decides the next stage.
+//!
+//! # Reading order
+//! 1. `network`: the interface through which the rest of a server uses the mesh.
+//! 2. `peer`: the configuration, and the state of one peer, with its `addresses` and its `output`
+//!    buffer. `peer_set`: all peers, which the event loop shares with the sending threads.
+//! 3. `sender`: sends packets from any thread.
+//! 4. `event_loop`: drives all connections, without threads. `turn`: its inputs and outputs.
+//!    `local`: the identity that it presents, and the peers that it admits.
+//! 5. `loop_thread`: the handle of its thread. `panic_report`: reports a panic of that thread.
+//!    `addressing`: changes the addresses that it dials.
+//! 6. `snapshots`: snapshot transfers, on dedicated connections.
+//! 7. `slow_links`: the rules for long transfers. `exits`: recognises that a peer has exited.
+//!    `duplicates`: tracks a second process with the identity of a server.
 
 pub mod addresses;
 pub mod addressing;

@@ -12,6 +12,14 @@
 //!   depends only on the log, so all servers agree on it.
 //! - Once the log has a [secret](SessionCommand::with_secret), the ids of clients cannot be
 //!   guessed.
+//!
+//! # Parts
+//! - `replies`: the replies that one session keeps.
+//! - `eviction`: finds the least recently used session.
+//! - `ids`: derives the ids of clients' sessions from the secret.
+//! - `last_id`: shows the routers which sessions have been registered.
+//! - `encoding`: the commands that set the secret and the limit of replies.
+//! - `snapshot`: the sessions in a snapshot.
 
 mod encoding;
 mod eviction;

@@ -11,6 +11,12 @@
 //! **Bootstrap.** Before the cluster has started, a connection carries only the two hellos, which
 //! state each side's bootstrap stage. The owner of the event loop makes each stage durable
 //! ([`EventLoop::found`]).
+//!
+//! # Reading order
+//! 1. `dialer`: an outbound connection, which reconnects after a `backoff`. `dialers`: one of them
+//!    for each peer.
+//! 2. `accepted`: an inbound connection.
+//! 3. `probes`: asks who answers at an address, to keep out a second process of a server.
 
 mod accepted;
 mod backoff;
