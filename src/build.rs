@@ -1,7 +1,7 @@
 //! The build script of the command. It lists the source files of the core with their digests, so that
 //! the command can tell whether a clone has another core. On Windows, it also sets the stack size.
 
-#[path = "cli/verify/compiled_core/digest.rs"]
+#[path = "cli/shell/compiled_core/digest.rs"]
 mod digest;
 
 use std::path::Path;

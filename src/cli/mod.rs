@@ -1,13 +1,17 @@
-//! The command-line interface, in three folders:
+//! The command-line interface, in five folders. Each may import only those above it:
 //!
-//! - `shell` has what all subcommands share, and imports neither of the others.
-//! - `verify` checks the protocol and shows its runs. It imports `shell`.
-//! - `operate` runs and operates servers. It imports `shell`, and the live page of `verify`.
+//! - `shell` deals with the process: arguments, output, files, memory, signals and exit codes.
+//! - `input` reads bounds, properties, scenarios and stories.
+//! - `report` has the parts of reports, and the saved files, that several subcommands share.
+//! - `verify` has the subcommands that check the protocol and show its runs.
+//! - `operate` has the subcommands that run and operate servers.
 //!
 //! Each subcommand has its own file or directory, with its arguments and a `run` function.
 
+mod input;
 #[cfg(feature = "servers")]
 mod operate;
+mod report;
 mod shell;
 mod verify;
 
@@ -16,11 +20,10 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use shell::command_line::CommandLine;
 use shell::exit::{EXIT_CODES, Exit, Failure};
 use shell::invocation::{QUORATE, adapt_remedy};
-use shell::{help, install, terminal, usage, values};
+use shell::{help, install, named_once, terminal, usage, values};
 use std::ffi::OsString;
 use std::process::ExitCode;
 use verify::explore::FetchStatus;
-use verify::named_once;
 
 /// Leader-follower replication (Raft): proved safe, model-checked within bounds, and ready to run
 #[derive(Parser)]
@@ -57,7 +60,7 @@ pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
     #[cfg(windows)]
     anstyle_query::windows::enable_ansi_colors();
 
-    let line = verify::aliases::resolve(CommandLine(words));
+    let line = input::aliases::resolve(CommandLine(words));
     let program = std::iter::once(OsString::from("quorate"));
     let ended = match command().try_get_matches_from(program.chain(line.0.iter().cloned())) {
         Ok(matches) => named_once::check(&matches, &line).and_then(|()| {

@@ -18,14 +18,38 @@ struct Layers {
     remedy: &'static str,
 }
 
-const TABLE: [Layers; 5] = [
+const TABLE: [Layers; 6] = [
     Layers {
         folder: "src/cli/",
-        order: &["shell", "verify", "operate", "mod"],
+        order: &["shell", "input", "report", "verify", "operate", "mod"],
         forbidden: &[],
         is_complete: true,
         exempts_tests: false,
-        remedy: "move the item to shell, or pass it in from src/cli/mod.rs",
+        remedy: "move the item to a lower folder, or pass it in from src/cli/mod.rs",
+    },
+    Layers {
+        folder: "src/cli/verify/",
+        // Each module is a subcommand. `check` runs `inductive`, and `ci` runs several others.
+        order: &[
+            "inductive",
+            "check",
+            "simulate",
+            "simulate_servers",
+            "ci",
+            "list",
+            "show",
+            "replay",
+            "audit",
+            "history",
+            "prove",
+            "coverage",
+            "explore",
+            "mod",
+        ],
+        forbidden: &[],
+        is_complete: true,
+        exempts_tests: false,
+        remedy: "move what subcommands share to src/cli/report or src/cli/input",
     },
     Layers {
         folder: "src/replica/runtime/",
@@ -147,7 +171,10 @@ fn stray_files_and_imports_in_the_wrong_direction_are_found() {
         "src/main",
         "src/cli/mod",
         "src/cli/shell/mod",
+        "src/cli/report/mod",
         "src/cli/verify/mod",
+        "src/cli/verify/check/mod",
+        "src/cli/verify/explore/mod",
         "src/cli/operate/mod",
         "src/replica/runtime/lib",
         "src/replica/runtime/sync",
@@ -159,10 +186,14 @@ fn stray_files_and_imports_in_the_wrong_direction_are_found() {
     ];
     for (name, text, expected) in [
         ("src/cli/operate/a", "use crate::cli::{shell::A, verify::B};", 0),
-        ("src/cli/verify/a", "use crate::cli::{shell::A, operate::B};", 1),
-        ("src/cli/verify/a", "fn f() { super::super::operate::g() }", 1),
+        ("src/cli/verify/list", "use crate::cli::{shell::A, operate::B};", 1),
+        ("src/cli/verify/list", "fn f() { super::super::operate::g() }", 1),
         ("src/cli/shell/a", "use crate::cli::{verify::A, operate::B};", 2),
         ("src/cli/shell/tests", "use crate::cli::verify::A;", 1),
+        ("src/cli/report/a", "use crate::cli::{shell::A, verify::B};", 1),
+        ("src/cli/verify/check/a", "use crate::cli::report::A;", 0),
+        ("src/cli/verify/check/a", "use crate::cli::verify::explore::A;", 1),
+        ("src/cli/verify/a", "", 1),
         ("src/cli/a", "", 1),
         ("src/replica/runtime/driver/a", "use crate::{policy::A, sync::B};", 0),
         ("src/replica/runtime/policy/a", "use crate::driver::A;", 1),

@@ -112,7 +112,7 @@ fn audit_and_log_lines() {
     cluster.stop(0);
 
     let mut fields = Fields::of(PAGE, "Audit");
-    compare_violation_with_source(&mut fields, "src/cli/verify/audit.rs");
+    compare_violation_with_source(&mut fields, "src/cli/verify/audit/mod.rs");
     let recordings = cluster.recordings();
     let audit = |line: &str| report(&recordings, line, 0);
     fields.assert_describes(&[

@@ -1,13 +1,13 @@
 //! `quorate list`: prints the names that other commands accept.
 
+use crate::cli::input::stories::ALIASES;
+use crate::cli::report::properties::described;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::{grouped, labelled};
 use crate::cli::shell::values::one_of;
 use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
-use crate::cli::verify::properties::described;
-use crate::cli::verify::stories::ALIASES;
 use quorate_explorer::stories;
 use quorate_models::{Engine, ModelCheck, NAMED, Named};
 use quorate_specification::{GOALS, GUARDS};

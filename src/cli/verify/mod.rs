@@ -1,45 +1,28 @@
 //! The subcommands that check the protocol, simulated servers or recordings, and that show runs.
+//!
+//! Each module is one subcommand. What several of them share is in `input` and `report`.
 
-pub(super) mod aliases;
 mod audit;
-mod audit_trace;
-mod bound_options;
 mod check;
 mod ci;
-mod compiled_core;
-mod conclusion;
 mod coverage;
-mod diagram;
-mod end_to_end;
 pub(crate) mod explore;
-mod explore_models;
-mod export;
-mod files;
-mod formulas;
 mod history;
 mod inductive;
-mod invariant_files;
-mod invariants;
 mod list;
-mod memory;
-pub(crate) mod named_once;
-mod properties;
 mod prove;
 mod replay;
-mod scenario_1;
-mod scenario_file;
 mod show;
 mod simulate;
 #[cfg(feature = "servers")]
 mod simulate_servers;
-mod stale_read;
-mod stories;
 
+use crate::cli::report::end_to_end;
 use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::compiled_core::{self, OnDifference};
 use crate::cli::shell::exit::{Exit, Failure};
-use compiled_core::OnDifference;
+use crate::cli::shell::files::Files;
 use explore::FetchStatus;
-use files::Files;
 
 /// A subcommand that checks something or shows a run.
 #[derive(clap::Subcommand)]

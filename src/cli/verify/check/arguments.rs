@@ -1,16 +1,16 @@
 //! The arguments of `quorate check`.
 
+use crate::cli::input::bound_options::BoundOptions;
+use crate::cli::input::invariant_files::Invariants;
+use crate::cli::report::export::Export;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
+use crate::cli::shell::files::Files;
 use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::memory;
 use crate::cli::shell::values::{self, Format, one_of};
-use crate::cli::verify::bound_options::BoundOptions;
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::selection::AnyName;
-use crate::cli::verify::export::Export;
-use crate::cli::verify::files::Files;
-use crate::cli::verify::invariants::Invariants;
-use crate::cli::verify::memory;
 use clap::{Command, FromArgMatches};
 use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{Assumption, Bounds, Calm, Engine, Limits, Mode, ModelCheck, NAMED, Named};

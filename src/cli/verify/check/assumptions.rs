@@ -1,5 +1,6 @@
 //! What the report of a check says about its assumptions.
 
+use crate::cli::report::search::repeated_rows;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::text::labelled;
@@ -29,14 +30,6 @@ impl Finished<'_> {
         let one = |found: &Contradiction| json!({ "assumption": found.assumption.name(), "why": found.why });
         self.outcome.contradictions.iter().map(one).collect()
     }
-}
-
-/// Returns a line for each assumption because of which a search was repeated.
-pub(crate) fn repeated_rows(contradictions: &[Contradiction], width: usize) -> String {
-    let row = |found: &Contradiction| {
-        labelled("repeated", width, &format!("{}, because {found}", found.fallback()))
-    };
-    contradictions.iter().map(row).collect()
 }
 
 /// Returns the failure of a saved search, with the command that does not make the assumption.

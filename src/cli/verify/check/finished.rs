@@ -1,9 +1,9 @@
 //! A finished check, with the facts that its text and JSON reports share.
 
+use crate::cli::report::end_to_end::EndToEnd;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::verdicts::PropertyVerdict;
-use crate::cli::verify::end_to_end::EndToEnd;
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots};
 use quorate_models::{Bounds, CheckOutcome, Coverage, ModelCheck, Named, Report};
 use quorate_proofs::evaluate::Evaluated;

@@ -1,37 +1,38 @@
 //! `quorate check`: explores a model exhaustively.
 
 pub(crate) mod arguments;
-pub(crate) mod assumptions;
+mod assumptions;
 mod checkpoint;
 mod counts;
 mod engine;
 mod finished;
 mod json;
 mod liveness;
-pub(crate) mod not_seen;
 mod on_disk;
 #[cfg(feature = "distributed")]
 mod processes;
 mod product;
 mod progress;
-pub(crate) mod render;
+mod render;
 mod repeat;
 mod selection;
 mod verdicts;
 mod warnings;
 mod without_leader;
 
+use crate::cli::report::conclusion::Conclusion;
+use crate::cli::report::end_to_end::{EndToEnd, Resources, is_local};
+use crate::cli::report::{coverage, formulas, invariants, page, search};
 use crate::cli::shell::allocator::request_huge_pages;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::memory;
 use crate::cli::shell::output_file::{COUNTEREXAMPLE, write};
 use crate::cli::shell::terminal::{note, print, print_json};
 use crate::cli::shell::values::Format;
-use crate::cli::verify::conclusion::Conclusion;
-use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
-use crate::cli::verify::{coverage, explore, formulas, inductive, invariants, memory};
+use crate::cli::verify::inductive;
 use arguments::CheckArguments;
 use checkpoint::Subject;
 use finished::Finished;
@@ -248,7 +249,7 @@ impl Run<'_> {
         let check = arguments.check(model).properties(self.custom);
         if arguments.format == Format::Human {
             let bounds = check.checked_bounds();
-            let subject = render::subject(model.name, &arguments.changes(), &bounds);
+            let subject = search::subject(model.name, &arguments.changes(), &bounds);
             note(&format!("checking {subject}"));
         }
         arguments.changes.warn_of_excess_voters(&arguments.bounds(model), self.line);
@@ -299,7 +300,7 @@ impl Run<'_> {
         if let Verdict::Violated(found) = &report.verdict {
             let save = || line.with("--save", COUNTEREXAMPLE).to_string();
             let saved = arguments.save.as_deref().filter(|_| failure.is_none());
-            let next = saved.map_or_else(save, explore::command);
+            let next = saved.map_or_else(save, page::explore_command);
             invariants::must_be_verdict(found.property, &found.why, next)?;
         }
         let evaluated = self.formulas.as_ref().map(|formulas| formulas.evaluated());
@@ -369,7 +370,7 @@ impl Run<'_> {
         if let Verdict::Violated(found) = &report.verdict {
             arguments.save.iter().try_for_each(|file| write(file, &found.script))?;
             let html = arguments.html.as_deref();
-            explore::save_counterexample(
+            page::save_counterexample(
                 html,
                 &found.script,
                 found.property,

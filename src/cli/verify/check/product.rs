@@ -3,13 +3,13 @@
 //! Its groups include states that no run reaches. So the report has no number of states and no goals,
 //! and takes what was not seen from the bounds.
 
+use crate::cli::report::invariants;
+use crate::cli::report::not_seen::excluded_by;
+use crate::cli::report::search::{self, WIDTH, line};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{grouped, memory, seconds, wrapped};
 use crate::cli::verify::check::finished::Finished;
-use crate::cli::verify::check::not_seen::excluded_by;
-use crate::cli::verify::check::render::{self, WIDTH, line};
-use crate::cli::verify::invariants;
 use quorate_models::{Engine, ProductCounts, ProductOutcome, StopReason, Verdict};
 use quorate_specification::PROPERTIES;
 use quorate_specification::properties::END_TO_END;
@@ -28,9 +28,9 @@ impl Finished<'_> {
         let (heading, colour) = self.product_verdict(product);
         let mut out = coloured(&wrapped(&heading, 2), colour);
         if let Verdict::CountChanged(_) = verdict {
-            out.push_str(&render::meaning_of_changed_count());
+            out.push_str(&search::meaning_of_changed_count());
         }
-        let subject = render::subject(self.model.name, &self.arguments.changes(), &self.bounds());
+        let subject = search::subject(self.model.name, &self.arguments.changes(), &self.bounds());
         out.push_str(&line("model", &subject));
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&self.assumptions(WIDTH));
@@ -48,7 +48,7 @@ impl Finished<'_> {
             out.push_str(&line("bounds", &self.bounds().in_words()));
             out.push_str(&line("members", &grouped(product.counts.members)));
         }
-        out.push_str(&render::next(&self.after_product(product)));
+        out.push_str(&search::next(&self.after_product(product)));
         Some(out)
     }
 

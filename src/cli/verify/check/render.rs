@@ -1,30 +1,30 @@
 //! Renders the report of a check as text: a short summary, or a counterexample.
 
+use crate::cli::report::end_to_end::{self, EndToEnd};
+use crate::cli::report::not_seen::{has_seen_second_leader, unseen_situations};
+use crate::cli::report::search::{
+    WIDTH, changed_count, line, meaning_of_changed_count, next, subject, uncounted_steps,
+};
+use crate::cli::report::{coverage, diagram, formulas, invariants, page};
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::memory::process_limit;
 use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
-use crate::cli::shell::text::{count, grouped, labelled, memory, seconds, wrapped};
+use crate::cli::shell::text::{count, grouped, memory, seconds, wrapped};
 use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
 use crate::cli::verify::check::assumptions::IF_ORDERED;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::liveness;
-use crate::cli::verify::check::not_seen::unseen_situations;
-use crate::cli::verify::end_to_end::{self, EndToEnd};
-use crate::cli::verify::memory::process_limit;
-use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
-use quorate_cluster::{ActionKind, NetworkKind, Snapshots, SyncGranularity};
+use quorate_cluster::{ActionKind, SyncGranularity};
 use quorate_models::{
-    ANY, BOUNDS, Bounds, CheckOutcome, Counterexample, Counts, Engine, Mode, ModelCheck, NAMED,
-    Named, ProcessLimit, StopReason, Verdict,
+    ANY, BOUNDS, Bounds, Counterexample, Counts, Engine, Mode, ModelCheck, NAMED, Named,
+    ProcessLimit, StopReason, Verdict,
 };
 use quorate_specification::PROPERTIES;
 use quorate_specification::Subject;
 use quorate_specification::properties::END_TO_END;
 use std::path::Path;
-
-/// The width of labels.
-pub(super) const WIDTH: usize = 10;
 
 /// The state count above which every report states the fingerprint size. With 64 bits, the odds of
 /// missing a state would exceed 1 in 10,000.
@@ -36,83 +36,6 @@ const WELL_KNOWN: [&str; 3] = ["ElectionSafety", "LogMatching", "LeaderCompleten
 /// The states that a covering search does not count.
 const SKIPPED: &str = "each state that a counted one covers: it differs only by fewer messages in \
     flight, or by fewer remaining faults and requests, so nothing else can happen in it";
-
-pub(super) fn line(label: &str, text: &str) -> String {
-    labelled(label, WIDTH, text)
-}
-
-/// Describes what a check is about to do, in one line.
-pub(crate) fn subject(name: &str, changes: &str, bounds: &Bounds) -> String {
-    format!("{name}{changes}: {}", in_short(bounds))
-}
-
-/// Summarises the bounds: the sizes, each budget that is not zero, and each feature that is on.
-fn in_short(bounds: &Bounds) -> String {
-    let mut parts = vec![format!("servers {}", bounds.servers)];
-    let voters = bounds.setup().voters;
-    if voters < bounds.servers {
-        parts.push(format!("initial voters {voters}"));
-    }
-    parts.push(format!("terms to {}", bounds.max_term));
-    parts.push(format!("logs to {}", bounds.max_log));
-
-    let duplicates = if bounds.network == NetworkKind::Facts { ANY } else { bounds.duplicates };
-    for (name, budget) in [
-        ("elections", bounds.elections),
-        ("crashes", bounds.crashes),
-        ("wipes", bounds.wipes),
-        ("commands", bounds.commands),
-        ("reads", bounds.reads),
-        ("duplicates", duplicates),
-        ("heartbeats", bounds.heartbeats),
-        ("membership changes", bounds.changes),
-        ("transfers", bounds.transfers),
-    ] {
-        match budget {
-            0 => {}
-            ANY => parts.push(format!("any {name}")),
-            _ => parts.push(format!("{name} {budget}")),
-        }
-    }
-
-    for (feature, is_on) in [
-        ("snapshots", bounds.snapshots != Snapshots::Never),
-        ("Pre-Vote", bounds.pre_vote),
-        ("CheckQuorum", bounds.leader_timeouts),
-    ] {
-        if is_on {
-            parts.push(feature.to_owned());
-        }
-    }
-    parts.join(", ")
-}
-
-/// Returns the end of a claim that no run is shorter. A search minimises atomic steps, but a report
-/// also numbers the syncs and snapshots inside them.
-pub(crate) const fn uncounted_steps(bounds: &Bounds) -> &'static str {
-    match (bounds.sync, bounds.snapshots) {
-        (SyncGranularity::Immediate, Snapshots::Immediate) => ", not counting syncs and snapshots",
-        (SyncGranularity::Immediate, _) => ", not counting syncs",
-        (_, Snapshots::Immediate) => ", not counting snapshots",
-        _ => "",
-    }
-}
-
-/// Says which count differs from the recorded one.
-pub(crate) fn changed_count(outcome: &CheckOutcome, recorded: u64) -> String {
-    let (what, found) = match outcome.changed_sets {
-        Some(sets) => ("combinations of server states", sets),
-        None => ("states", outcome.report.counts.distinct),
-    };
-    format!("{} {what} are recorded, not {}", grouped(recorded), grouped(found))
-}
-
-/// Returns the line that keeps a changed count from reading as a verdict on the edit.
-pub(crate) fn meaning_of_changed_count() -> String {
-    let text = "the protocol has changed, and may be unsafe; these bounds show no violation, but most \
-                bugs need others, which the next command tries";
-    line("meaning", text)
-}
 
 impl Finished<'_> {
     /// Returns the report as text.
@@ -501,9 +424,9 @@ impl Finished<'_> {
         vec![match (&self.outcome.report.verdict, &self.arguments.save) {
             (Verdict::CountChanged(_), _) => end_to_end::command(),
             (Verdict::Exhausted, _) => self.after_pass(),
-            (Verdict::Violated(_), Some(file)) => explore::command(file),
+            (Verdict::Violated(_), Some(file)) => page::explore_command(file),
             (Verdict::Violated(_), None) => {
-                return vec![with("--save", COUNTEREXAMPLE), explore::command(saved)];
+                return vec![with("--save", COUNTEREXAMPLE), page::explore_command(saved)];
             }
             (Verdict::Vacuous, _) => format!("{QUORATE} list"),
             (Verdict::Incomplete(StopReason::Time(_)), _) if self.folder.is_some() => {
@@ -553,6 +476,37 @@ impl Finished<'_> {
         command
     }
 
+    /// Returns the same command with room for a second leader, if the bounds have kept the user's
+    /// own properties from meeting one.
+    fn with_second_leader(&self) -> Option<CommandLine> {
+        if self.custom.is_empty() || has_seen_second_leader(&self.outcome.report) {
+            return None;
+        }
+
+        // Each leader needs an election, a term, and an entry for its no-op. One command still
+        // fits between the no-ops.
+        const LEADERS: u64 = 2;
+        let bounds = self.bounds();
+        let raised = Bounds {
+            elections: bounds.elections.max(LEADERS),
+            max_term: bounds.max_term.max(LEADERS),
+            max_log: bounds.max_log.max(LEADERS + bounds.commands.min(1)),
+            ..bounds
+        };
+        if raised == bounds {
+            return None;
+        }
+
+        let mut line = self.line.clone();
+        for bound in BOUNDS {
+            let value = bound.show(&raised);
+            if value != bound.show(&bounds) {
+                line = line.with(&format!("--{}", bound.flag), &value);
+            }
+        }
+        Some(line)
+    }
+
     /// Returns the same command with one more crash, if the user has chosen the bounds, and the
     /// same search can take it.
     fn with_another_crash(&self) -> Option<CommandLine> {
@@ -589,16 +543,6 @@ impl Finished<'_> {
             (None, _) => vec![more.to_string(), on_disk.to_string()],
         }
     }
-}
-
-/// Returns the last lines. They are not wrapped, so that commands can be pasted.
-pub(crate) fn next(commands: &[String]) -> String {
-    let labels = std::iter::once("next").chain(std::iter::repeat(""));
-    commands
-        .iter()
-        .zip(labels)
-        .map(|(command, label)| format!("  {label:WIDTH$} {command}\n"))
-        .collect()
 }
 
 #[cfg(test)]

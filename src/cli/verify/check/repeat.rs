@@ -6,8 +6,8 @@
 use super::Run;
 use super::progress::ProgressPrinter;
 use super::verdicts::PropertyVerdict;
-use crate::cli::verify::end_to_end::Resources;
-use crate::cli::verify::invariants;
+use crate::cli::report::end_to_end::Resources;
+use crate::cli::report::invariants;
 use quorate_models::{CheckError, CheckOutcome, Verdict, property_names};
 use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::{BUILT_IN, EVALUATION, Properties};

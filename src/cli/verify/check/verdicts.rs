@@ -1,7 +1,7 @@
 //! The verdicts of `--continue` on single properties, as text and JSON.
 
+use crate::cli::report::invariants;
 use crate::cli::shell::text::{count, labelled};
-use crate::cli::verify::invariants;
 use quorate_models::{CheckError, CheckOutcome, Verdict};
 use quorate_specification::custom::{BUILT_IN, EVALUATION, Properties};
 use serde_json::{Value, json};

@@ -1,9 +1,9 @@
 //! The time, the threads and the progress line of one check of `quorate ci`.
 
+use crate::cli::report::minimise;
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::verify::ci::outcome::{NotRun, Outcome};
-use crate::cli::verify::simulate::minimise;
 use quorate_models::{StopReason, Stopper};
 use quorate_specification::custom::Properties;
 use std::sync::{Mutex, PoisonError};

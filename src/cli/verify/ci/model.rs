@@ -1,11 +1,12 @@
 //! Checks a named model for `quorate ci`, with the search that is faster for it.
 
+use crate::cli::report::end_to_end;
+use crate::cli::report::search::{changed_count, meaning_of_changed_count, next};
 use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::memory;
 use crate::cli::verify::check::arguments::CheckArguments;
-use crate::cli::verify::check::render::{changed_count, meaning_of_changed_count, next};
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
-use crate::cli::verify::{end_to_end, memory};
 use quorate_models::{
     CheckError, CheckOutcome, Contradiction, Counterexample, Engine, Limits, Mode, ModelCheck,
     Named, Verdict,

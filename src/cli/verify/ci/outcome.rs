@@ -1,7 +1,7 @@
 //! The outcome of one check of `quorate ci`.
 
+use crate::cli::report::invariants;
 use crate::cli::shell::text::labelled;
-use crate::cli::verify::invariants;
 use quorate_models::StopReason;
 use quorate_specification::custom::EVALUATION;
 use quorate_specification::{Scenario, Violation};

@@ -7,12 +7,12 @@
 //! The inductive checks need no long run to reach a rare situation, so they precede the rounds of
 //! the sweep. The other short checks follow a pass.
 
+use crate::cli::report::end_to_end::is_local;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::{count, labelled};
 use crate::cli::verify::ci::context::{Budget, Context, Request};
 use crate::cli::verify::ci::job::Job;
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
-use crate::cli::verify::end_to_end::is_local;
 use quorate_specification::custom::Properties;
 
 /// The limit of each search. No model reaches it with the unchanged core.

@@ -1,9 +1,9 @@
 //! Simulates the protocol for `quorate ci`.
 
+use crate::cli::report::minimise::{found_in_words, minimise, readable_diagram};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
-use crate::cli::verify::simulate::minimise::{found_in_words, minimise, readable_diagram};
 use quorate_models::simulation::{Checks, Failure, Faults, Plan, Settings, simulate_with_settings};
 use quorate_specification::properties::END_TO_END;
 use quorate_specification::reachability::{in_set, missing_from};

@@ -3,9 +3,9 @@
 use super::question::{Answer, Continuation, Question};
 use super::start::Start;
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::memory;
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds};
-use crate::cli::verify::memory;
 use quorate_cluster::ActionKind;
 use quorate_models::StopReason;
 use quorate_specification::convergence::{CalmLine, Claim, Failure as CalmFailure};

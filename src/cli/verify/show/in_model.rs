@@ -3,9 +3,9 @@
 use super::question::{Answer, Origin, Question};
 use super::space::Space;
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::memory;
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds};
-use crate::cli::verify::memory;
 use quorate_models::{CheckOutcome, Engine, Limits, ModelCheck, StopReason, Verdict};
 use quorate_specification::Goal;
 

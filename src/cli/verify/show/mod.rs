@@ -15,13 +15,13 @@ mod render;
 mod space;
 mod start;
 
+use crate::cli::report::{invariants, page};
 use crate::cli::shell::allocator::request_huge_pages;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::{note, print};
-use crate::cli::verify::{explore, invariants};
 use arguments::ShowArguments;
 use question::{Answer, Question, calm_invariant};
 use space::Space;
@@ -53,7 +53,7 @@ pub(crate) fn run(arguments: &ShowArguments, line: &CommandLine) -> Result<Exit,
             let is_reached = run.property == question.property();
             write(&file, &run.script)?;
             arguments.export.found(&run, is_reached)?;
-            invariants::must_be_verdict(run.property, &run.why, explore::command(&file))?;
+            invariants::must_be_verdict(run.property, &run.why, page::explore_command(&file))?;
             match is_reached {
                 true => (render::reached(question, &run, &origin), Exit::Holds),
                 false => (render::violated(question, &run), Exit::Violated),

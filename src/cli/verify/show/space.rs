@@ -2,7 +2,7 @@
 
 use super::arguments::ShowArguments;
 use super::start::Start;
-use crate::cli::verify::check::render::subject;
+use crate::cli::report::search::subject;
 use quorate_cluster::{Snapshots, SyncGranularity};
 use quorate_models::{Bounds, InitialState, Named};
 

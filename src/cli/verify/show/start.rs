@@ -1,10 +1,10 @@
 //! The end of the scenario of `--from`, where a search begins, and the faults that last there.
 
+use crate::cli::input::stories;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::shell_word;
-use crate::cli::verify::stories;
 use quorate_cluster::{Cluster, Setup};
 use quorate_core::{Index, ServerId};
 use quorate_explorer::crash_servers;

@@ -1,13 +1,13 @@
 //! The arguments of `quorate simulate`.
 
+use crate::cli::input::invariant_files::Invariants;
+use crate::cli::report::end_to_end::PropertyOption;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
+use crate::cli::shell::files::Files;
 use crate::cli::shell::values::{
     self, Expected, Format, find_name, is_name, nearest_name, number, one_of,
 };
-use crate::cli::verify::end_to_end::PropertyOption;
-use crate::cli::verify::files::Files;
-use crate::cli::verify::invariants::Invariants;
 use quorate_models::simulation::{Checks, Faults, Plan};
 use std::path::PathBuf;
 

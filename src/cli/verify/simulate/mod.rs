@@ -1,9 +1,9 @@
 //! `quorate simulate`: runs random schedules with injected faults and checks them.
 
 pub(crate) mod arguments;
-pub(crate) mod minimise;
 mod render;
 
+use crate::cli::report::{coverage, formulas, invariants, minimise, page};
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
@@ -11,7 +11,6 @@ use crate::cli::shell::output_file::{COUNTEREXAMPLE, write};
 use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
-use crate::cli::verify::{coverage, explore, formulas, invariants};
 use arguments::SimulateArguments;
 use quorate_models::simulation::{Checks, Settings, SimulationResult, simulate_with_settings};
 use quorate_models::{Coverage, Stopper};
@@ -52,9 +51,9 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
         arguments.save.iter().try_for_each(|file| write(file, &script))?;
         let found = &minimal.violation;
         let html = arguments.html.as_deref();
-        explore::save_counterexample(html, &script, found.property, &found.why, custom)?;
+        page::save_counterexample(html, &script, found.property, &found.why, custom)?;
         let save = || line.with("--save", COUNTEREXAMPLE).to_string();
-        let next = arguments.save.as_deref().map_or_else(save, explore::command);
+        let next = arguments.save.as_deref().map_or_else(save, page::explore_command);
         invariants::must_be_verdict(found.property, &found.why, next)?;
     }
     let evaluated = formulas.as_ref().map(|formulas| formulas.evaluated());

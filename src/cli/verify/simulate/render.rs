@@ -1,14 +1,14 @@
 //! Renders the report of a simulation as text or JSON.
 
+use crate::cli::report::conclusion::Conclusion;
+use crate::cli::report::minimise::{found_in_words, readable_diagram};
+use crate::cli::report::stale_read::Harm;
+use crate::cli::report::{coverage, formulas, invariants, page};
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, wrapped};
-use crate::cli::verify::conclusion::Conclusion;
 use crate::cli::verify::simulate::arguments::SimulateArguments;
-use crate::cli::verify::simulate::minimise::{found_in_words, readable_diagram};
-use crate::cli::verify::stale_read::Harm;
-use crate::cli::verify::{coverage, explore, formulas, invariants};
 use quorate_cluster::{ActionKind, CollectMap};
 use quorate_core::AbstractAction;
 use quorate_models::Coverage;
@@ -177,9 +177,10 @@ impl Finished<'_> {
     fn next(&self) -> String {
         let seed = self.arguments.seed;
         match (&self.outcome.failure, &self.arguments.save) {
-            (Some(_), Some(file)) => explore::command(file),
+            (Some(_), Some(file)) => page::explore_command(file),
             (Some(_), None) => {
-                let (again, show) = (self.again(), explore::command(Path::new(COUNTEREXAMPLE)));
+                let (again, show) =
+                    (self.again(), page::explore_command(Path::new(COUNTEREXAMPLE)));
                 let again = again.unwrap_or_default();
                 format!("{again} --save {COUNTEREXAMPLE}\n{:13}{show}", "")
             }

@@ -1,7 +1,7 @@
 //! The arguments of `quorate simulate-servers`.
 
+use crate::cli::shell::files::Files;
 use crate::cli::shell::values::{self, Format, number, one_of};
-use crate::cli::verify::files::Files;
 use crate::cli::verify::simulate_servers::numbers::{self, Numbers};
 use quorate_simulation::{Choices, ChosenChanges, Goal};
 use quorate_specification::custom::Properties;

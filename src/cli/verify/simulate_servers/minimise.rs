@@ -1,6 +1,6 @@
 //! Minimises the failure of simulated servers within a time limit.
 
-use crate::cli::verify::simulate::minimise::announce;
+use crate::cli::report::minimise::announce;
 use quorate_simulation::Failure;
 use std::time::{Duration, Instant};
 

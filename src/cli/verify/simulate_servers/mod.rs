@@ -8,13 +8,13 @@ mod numbers;
 mod progress;
 pub(crate) mod render;
 
+use crate::cli::report::conclusion::Conclusion;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::output_file::{is_stream, write};
 use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::values::Format;
-use crate::cli::verify::conclusion::Conclusion;
 use arguments::SimulateServersArguments;
 use quorate_simulation::{Total, run_series_with_coverage};
 use render::Finished;

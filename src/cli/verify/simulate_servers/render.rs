@@ -1,11 +1,11 @@
 //! Renders the report of a server simulation as text or JSON.
 
+use crate::cli::report::conclusion::UNKNOWN_MESSAGES;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::is_stream;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{labelled, seconds, wrapped};
-use crate::cli::verify::conclusion::UNKNOWN_MESSAGES;
 use crate::cli::verify::simulate_servers::arguments::SimulateServersArguments;
 use crate::cli::verify::simulate_servers::events;
 use crate::cli::verify::simulate_servers::numbers::list;

@@ -1,12 +1,10 @@
-use super::{WELL_KNOWN, in_short};
+use super::WELL_KNOWN;
+use crate::cli::report::end_to_end::Resources;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::Run;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::finished::Finished;
-use crate::cli::verify::end_to_end::Resources;
-use quorate_models::{
-    BOUNDS, Bounds, CheckOutcome, Domain, Named, StopReason, Stopper, Verdict, find,
-};
+use quorate_models::{CheckOutcome, Named, StopReason, Stopper, Verdict, find};
 use quorate_specification::PROPERTIES;
 use quorate_specification::custom::Properties;
 use std::time::Instant;
@@ -185,18 +183,6 @@ fn flags_exempt_a_search_from_the_recorded_sets_of_servers() {
     assert_eq!(recorded_sets("pair"), Some(656));
     for line in ["pair --plain", "pair --crashes 0", "pair --update-counts"] {
         assert_eq!(recorded_sets(line), None, "{line}");
-    }
-}
-
-#[test]
-fn a_bound_that_can_be_zero_is_shown_if_it_is_not() {
-    for bound in BOUNDS {
-        if let Domain::Number(0, _) | Domain::Budget(_) = bound.domain {
-            let mut bounds = Bounds::LEAST;
-            bound.parse(&mut bounds, "2").expect("a permitted value");
-            let summary = in_short(&bounds);
-            assert!(summary.contains(&format!("{} 2", bound.flag)), "{}: {summary}", bound.flag);
-        }
     }
 }
 

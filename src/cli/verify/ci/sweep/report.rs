@@ -2,10 +2,10 @@
 
 use super::models::{Origin, SERVERS};
 use super::{End, Search, Sweep};
+use crate::cli::report::end_to_end;
+use crate::cli::report::stale_read::Harm;
 use crate::cli::shell::text::{count, grouped, labelled, wrapped};
 use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
-use crate::cli::verify::end_to_end;
-use crate::cli::verify::stale_read::Harm;
 
 /// The width of labels.
 const WIDTH: usize = 10;

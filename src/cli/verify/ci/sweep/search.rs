@@ -2,12 +2,12 @@
 
 use super::features::Evidence;
 use super::models::Model;
+use crate::cli::report::diagram;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::model::run_within;
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
-use crate::cli::verify::diagram;
 use quorate_models::{StopReason, Verdict, Witness};
 use quorate_specification::Violation;
 use quorate_specification::properties::END_TO_END;

@@ -1,63 +1,23 @@
-//! `quorate coverage`: lists the goals, actions and guards that none of several runs has reached.
-//!
-//! An item is required only if the writer of some file knew it. So files that were complete for
-//! their release stay complete, and a run of this release makes every item required.
+//! Merges the coverage of runs in the file of `--coverage`, and describes what they have reached.
 
-mod file;
+pub(crate) mod file;
 mod format_1;
 
-use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::exit::Failure;
 use crate::cli::shell::output_file::is_stream;
-use crate::cli::shell::terminal::{Colour, coloured, print, print_json};
-use crate::cli::shell::text::{count, labelled, shell_word, shown, wrapped};
-use crate::cli::shell::values::{self, Format};
+use crate::cli::shell::text::{count, shown};
 use quorate_cluster::CollectMap;
 use quorate_core::AbstractAction;
 use quorate_models::{Coverage, Item, Kind};
 use quorate_specification::{Exercised, GUARDS};
 use serde_json::{Map, Value, json};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The reason why an item of a later release is not required.
 const UNKNOWN: &str = "the files may come from a release that did not know it";
 
-/// List goals, actions and guards that no run has reached
-#[derive(clap::Args)]
-pub(crate) struct CoverageArguments {
-    /// Files written by `quorate check --coverage` or `quorate simulate --coverage`
-    #[arg(value_name = "FILE", required = true)]
-    files: Vec<PathBuf>,
-    /// Output format
-    #[arg(long, value_parser = values::format(), default_value = "human")]
-    format: Format,
-}
-
-pub(crate) fn run(arguments: &CoverageArguments) -> Result<Exit, Failure> {
-    let mut together = Coverage::default();
-    let mut missed = Vec::new();
-    for file in &arguments.files {
-        let content = file::read(file)?.ok_or_else(|| {
-            let (show, word) = (file.display(), shell_word(&file.to_string_lossy()));
-            let expected = "no such file; expected one that --coverage wrote";
-            let message = format!("{show}: {expected}; try {QUORATE} check --coverage {word}");
-            Failure::new(Exit::NoInput, message)
-        })?;
-        together.add(&content.coverage);
-        missed.extend(content.missed);
-    }
-    let never = Kind::ALL.into_iter().flat_map(|kind| together.never(kind));
-    let unknown: Vec<Item> =
-        never.filter(|item| item.explanation().is_none() && !missed.contains(item)).collect();
-    match arguments.format {
-        Format::Human => print(&report(&together, &unknown))?,
-        Format::Json => print_json(&json_without(&together, &unknown))?,
-    };
-    Ok(if missing(&together, &unknown).is_empty() { Exit::Holds } else { Exit::Violated })
-}
-
 /// Returns the required items that no run has reached.
-fn missing(coverage: &Coverage, unknown: &[Item]) -> Vec<Item> {
+pub(crate) fn missing(coverage: &Coverage, unknown: &[Item]) -> Vec<Item> {
     coverage.missing().into_iter().filter(|item| !unknown.contains(item)).collect()
 }
 
@@ -133,7 +93,7 @@ pub(crate) fn merged_in_words(file: &Path, merged: Option<&Coverage>) -> String 
 }
 
 /// Describes the number of runs.
-fn runs(coverage: &Coverage, place: &str) -> String {
+pub(crate) fn runs(coverage: &Coverage, place: &str) -> String {
     let runs = count(usize::try_from(coverage.runs).unwrap_or(usize::MAX), "run");
     let compared = match coverage.compared {
         0 => "none".to_owned(),
@@ -143,7 +103,7 @@ fn runs(coverage: &Coverage, place: &str) -> String {
 }
 
 /// Lists the required items that no run has reached.
-fn missing_in_words(coverage: &Coverage, unknown: &[Item]) -> Option<String> {
+pub(crate) fn missing_in_words(coverage: &Coverage, unknown: &[Item]) -> Option<String> {
     let missing = missing(coverage, unknown);
     let of =
         |kind| -> Vec<Item> { missing.iter().copied().filter(|item| item.kind == kind).collect() };
@@ -160,38 +120,9 @@ fn missing_in_words(coverage: &Coverage, unknown: &[Item]) -> Option<String> {
     (!kinds.is_empty()).then(|| kinds.join("; "))
 }
 
-fn names(items: &[Item]) -> String {
+/// Lists the names of items.
+pub(crate) fn names(items: &[Item]) -> String {
     items.iter().map(|item| item.name).collect::<Vec<&str>>().join(", ")
-}
-
-fn line(label: &str, text: &str) -> String {
-    labelled(label, 10, text)
-}
-
-/// Returns the coverage of several runs as text.
-fn report(coverage: &Coverage, unknown: &[Item]) -> String {
-    let (verdict, colour) = match missing_in_words(coverage, unknown) {
-        None => ("COVERED: nothing is missing".to_owned(), Colour::Green),
-        Some(missing) => (format!("MISSING: no run reached {missing}"), Colour::Red),
-    };
-    let mut out = coloured(&wrapped(&verdict, 2), colour);
-    out.push_str(&line("together", &runs(coverage, "")));
-    for kind in Kind::ALL {
-        let (some, all) = (coverage.happened(kind).len(), kind.items().len());
-        let what = if kind == Kind::Guard { "exercised" } else { "happened" };
-        out.push_str(&line(kind.name(), &format!("{some} of {all} {what}")));
-    }
-    for (item, reason) in coverage.explained() {
-        out.push_str(&line("explained", &format!("{} is not required: {reason}", item.name)));
-    }
-    if !unknown.is_empty() {
-        let reason = "the files may come from a release that did not know them";
-        out.push_str(&line(
-            "unknown",
-            &format!("not required, because {reason}: {}", names(unknown)),
-        ));
-    }
-    out
 }
 
 /// Returns the coverage of several runs as one object.
@@ -200,7 +131,7 @@ pub(crate) fn json(coverage: &Coverage) -> Value {
 }
 
 /// Like [`json()`], but does not require the items that the runs did not know.
-fn json_without(coverage: &Coverage, unknown: &[Item]) -> Value {
+pub(crate) fn json_without(coverage: &Coverage, unknown: &[Item]) -> Value {
     let missing = missing(coverage, unknown);
     let unknown = unknown.iter().map(|item| (*item, UNKNOWN));
     let explained = coverage.explained().into_iter().chain(unknown);

@@ -1,15 +1,17 @@
 //! `quorate audit`: checks every property against the recordings of real servers.
 
+mod trace;
+
+use crate::cli::input::invariant_files::Invariants;
+use crate::cli::report::conclusion::Conclusion;
+use crate::cli::report::export::Export;
+use crate::cli::report::invariants;
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::files::Files;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print, print_json};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shell_word, wrapped};
 use crate::cli::shell::values::{self, Format};
-use crate::cli::verify::audit_trace;
-use crate::cli::verify::conclusion::Conclusion;
-use crate::cli::verify::export::Export;
-use crate::cli::verify::files::Files;
-use crate::cli::verify::invariants::{self, Invariants};
 use quorate_audit::{Coverage, RecordedViolation, Report, audit_with};
 use quorate_core::Term;
 use quorate_specification::Violation;
@@ -58,7 +60,7 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
     if !arguments.trace.is_empty() {
         let html = arguments.html.as_deref();
         let last = arguments.export.last();
-        return audit_trace::run(&arguments.trace, custom, html, last, arguments.format);
+        return trace::run(&arguments.trace, custom, html, last, arguments.format);
     }
     custom.note_refinement();
     arguments.export.check()?;

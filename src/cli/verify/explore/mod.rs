@@ -1,19 +1,20 @@
 //! `quorate explore`: serves a web page on which the user steps through the protocol core.
 
+mod models;
+
+use crate::cli::input::invariant_files::Invariants;
+use crate::cli::input::stories::read;
+use crate::cli::report::page::{self, invalid, run_of};
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::files::Files;
 use crate::cli::shell::invocation::{QUORATE, with_servers};
-use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::shell_word;
 use crate::cli::shell::values::{self, destination, expanded, find_name};
-use crate::cli::verify::explore_models::search_models;
-use crate::cli::verify::files::Files;
-use crate::cli::verify::invariants::Invariants;
-use crate::cli::verify::stories::read;
-use quorate_explorer::{Explorer, NEW_RUN, Steps, UserProperties, saved};
+use models::search_models;
+use quorate_explorer::{Explorer, NEW_RUN, UserProperties};
 use quorate_models::{NAMED, find};
-use quorate_specification::custom::{EVALUATION, Properties};
-use quorate_specification::{Scenario, ScenarioError, replay, script};
+use quorate_specification::{Scenario, replay, script};
 use std::path::{Path, PathBuf};
 use std::thread;
 
@@ -92,7 +93,7 @@ pub(crate) fn run(
             let text = properties.apply(&text);
             must_be_decidable(&name, &text)?;
             if html.is_some() {
-                save_page(html.as_deref(), &name, &text)?;
+                page::save(html.as_deref(), &name, &text)?;
                 return Ok(Exit::Holds);
             }
             new_explorer(*port, &name, &text)?.with_properties(properties)
@@ -146,34 +147,6 @@ fn live_server(address: &str) -> Result<String, Failure> {
     })
 }
 
-/// Saves a page on which a scenario can be viewed without a server, if a file is named.
-pub(crate) fn save_page(file: Option<&Path>, name: &str, text: &str) -> Result<(), Failure> {
-    let Some(file) = file else { return Ok(()) };
-    write(file, &saved(name, &run_of(name, text)?))
-}
-
-/// Saves the page of a counterexample, if a file is named. Its button Save writes `script`.
-pub(crate) fn save_counterexample(
-    file: Option<&Path>,
-    script: &str,
-    property: &str,
-    why: &str,
-    custom: &Properties,
-) -> Result<(), Failure> {
-    let Some(file) = file else { return Ok(()) };
-    let title = match why.split_once(": ") {
-        Some((formula, _)) if property == EVALUATION => format!("Cannot evaluate {formula}"),
-        _ => property.to_owned(),
-    };
-    let run = Steps::of_counterexample(script, property, custom);
-    write(file, &saved(&title, &run.map_err(|error| invalid(&title, &error))?))
-}
-
-/// Returns the command that shows a scenario.
-pub(crate) fn command(file: &Path) -> String {
-    format!("{QUORATE} explore {}", shell_word(&file.display().to_string()))
-}
-
 /// Returns the properties for all runs of a page: those of `--invariant`, or else those that its
 /// first scenario carries.
 fn user_properties(
@@ -197,15 +170,6 @@ fn must_be_decidable(name: &str, text: &str) -> Result<(), Failure> {
     let fail = |error| invalid(name, &error);
     let scenario = Scenario::parse(text).map_err(fail)?;
     scenario.properties().must_be_safety().or_else(|_| replay(&scenario).map(drop).map_err(fail))
-}
-
-/// Runs a scenario.
-fn run_of(name: &str, text: &str) -> Result<Steps, Failure> {
-    Steps::of(text).map_err(|error| invalid(name, &error))
-}
-
-fn invalid(name: &str, error: &ScenarioError) -> Failure {
-    Failure::new(Exit::BadData, format_args!("{name}: {error}"))
 }
 
 /// Returns the name and the text of the scenario that the page shows first.

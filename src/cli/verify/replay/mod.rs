@@ -1,16 +1,17 @@
 //! `quorate replay`: runs a scenario on the core with all checks enabled.
 
+mod scenario_1;
+
+use crate::cli::input::invariant_files::Invariants;
+use crate::cli::input::stories::read;
+use crate::cli::report::conclusion::Conclusion;
+use crate::cli::report::diagram::diagram;
+use crate::cli::report::export::Export;
+use crate::cli::report::{invariants, page};
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::files::Files;
 use crate::cli::shell::terminal::{Colour, coloured, print, print_unwrapped};
 use crate::cli::shell::text::count;
-use crate::cli::verify::conclusion::Conclusion;
-use crate::cli::verify::diagram::diagram;
-use crate::cli::verify::explore;
-use crate::cli::verify::export::Export;
-use crate::cli::verify::files::Files;
-use crate::cli::verify::invariants::{self, Invariants};
-use crate::cli::verify::scenario_1;
-use crate::cli::verify::stories::read;
 use quorate_specification::custom::Properties;
 use quorate_specification::{Replay, Scenario, abridged_record, first_difference, record, replay};
 use std::fmt::Write;
@@ -60,7 +61,7 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     let custom = &mut scenario.properties().clone();
     custom.note_refinement();
     let option = arguments.invariants.option();
-    let next = explore::command(file) + &option;
+    let next = page::explore_command(file) + &option;
     // The record in the file is of a run with its own properties, and ends at their violation.
     let is_own_run = option.is_empty();
     for found in run.unexpected().filter(|_| !is_own_run).chain(&run.violation) {
@@ -74,7 +75,7 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     }
     let passed = if is_own_run { String::new() } else { passed(&run, custom, &text) };
     print(&(difference + &passed + &report(&run, custom, &text)))?;
-    explore::save_page(html, &file.display().to_string(), &text)?;
+    page::save(html, &file.display().to_string(), &text)?;
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let selected = if is_own_run { Vec::new() } else { custom.names().collect() };
     arguments.export.scenario(&name, &text, &run, &selected)?;

@@ -7,10 +7,8 @@
 //! switch off follow. The names are short, so that all of them fit into two lines. No model
 //! retries a command, which the report adds for the formulas that could tell the difference.
 
-use crate::cli::shell::command_line::CommandLine;
-use crate::cli::verify::check::finished::Finished;
 use quorate_cluster::{NetworkKind, Snapshots, SyncGranularity};
-use quorate_models::{BOUNDS, Bounds, Report};
+use quorate_models::{Bounds, Report};
 use quorate_specification::custom::Properties;
 
 /// The situations that a learner of Raft knows, each with the goals of which any one shows it.
@@ -53,7 +51,7 @@ fn features_off(bounds: &Bounds) -> Vec<&'static str> {
 }
 
 /// Returns what these bounds exclude, for a search that has no goals.
-pub(super) fn excluded_by(bounds: &Bounds) -> Vec<String> {
+pub(crate) fn excluded_by(bounds: &Bounds) -> Vec<String> {
     // The log of each leader also has its no-op.
     let room = bounds.max_term.saturating_mul(bounds.max_log - 1);
     let changes = bounds.changes.min(room);
@@ -94,6 +92,11 @@ fn has_reached_any(report: &Report, goals: &[&str]) -> bool {
     goals.iter().any(|goal| report.reached.contains(goal))
 }
 
+/// Returns whether some run of a search has elected a second leader.
+pub(crate) fn has_seen_second_leader(report: &Report) -> bool {
+    has_reached_any(report, SECOND_LEADER)
+}
+
 /// Returns whether a formula could notice that a client has retried a command. In all searches,
 /// each proposal has a new command.
 pub(crate) fn depends_on_retries(custom: &Properties) -> bool {
@@ -109,39 +112,6 @@ pub(crate) fn unseen_situations(
     let retries = depends_on_retries(custom).then_some("retried commands");
     let unseen = SITUATIONS.iter().filter(|(_, goals)| !has_reached_any(report, goals));
     unseen.map(|(words, _)| *words).chain(features_off(bounds)).chain(retries).collect()
-}
-
-impl Finished<'_> {
-    /// Returns the same command with room for a second leader, if the bounds have kept the user's
-    /// own properties from meeting one.
-    pub(super) fn with_second_leader(&self) -> Option<CommandLine> {
-        if self.custom.is_empty() || has_reached_any(&self.outcome.report, SECOND_LEADER) {
-            return None;
-        }
-
-        // Each leader needs an election, a term, and an entry for its no-op. One command still
-        // fits between the no-ops.
-        const LEADERS: u64 = 2;
-        let bounds = self.bounds();
-        let raised = Bounds {
-            elections: bounds.elections.max(LEADERS),
-            max_term: bounds.max_term.max(LEADERS),
-            max_log: bounds.max_log.max(LEADERS + bounds.commands.min(1)),
-            ..bounds
-        };
-        if raised == bounds {
-            return None;
-        }
-
-        let mut line = self.line.clone();
-        for bound in BOUNDS {
-            let value = bound.show(&raised);
-            if value != bound.show(&bounds) {
-                line = line.with(&format!("--{}", bound.flag), &value);
-            }
-        }
-        Some(line)
-    }
 }
 
 #[test]

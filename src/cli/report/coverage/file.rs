@@ -3,10 +3,10 @@
 //!
 //! The reader rejects unknown names, because a renamed item may have changed its meaning.
 
+use crate::cli::report::coverage::format_1;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file;
 use crate::cli::shell::text_file::TextFile;
-use crate::cli::verify::coverage::format_1;
 use quorate_cluster::CollectMap;
 use quorate_models::{Coverage, Item, Kind};
 use serde_json::{Map, Value, json};
@@ -29,14 +29,14 @@ const COVERAGE: TextFile = TextFile {
 
 /// The content of a file.
 #[derive(PartialEq, Debug)]
-pub(super) struct Content {
-    pub(super) coverage: Coverage,
+pub(crate) struct Content {
+    pub(crate) coverage: Coverage,
     /// The items that no run has reached, although the writer knew them.
-    pub(super) missed: Vec<Item>,
+    pub(crate) missed: Vec<Item>,
 }
 
 /// Reads a file. Returns nothing if it does not exist.
-pub(super) fn read(file: &Path) -> Result<Option<Content>, Failure> {
+pub(crate) fn read(file: &Path) -> Result<Option<Content>, Failure> {
     let Some(text) = COVERAGE.read_if_present(file)? else { return Ok(None) };
     let wrong = |why: &dyn std::fmt::Display| {
         let (show, TextFile { what, remedy, .. }) = (file.display(), COVERAGE);

@@ -1,8 +1,8 @@
 //! Finds a goal for `quorate explore` from the start of a run, by checking the named models
 //! exhaustively.
 
+use crate::cli::shell::memory;
 use crate::cli::shell::terminal::{BUILD_HINT, note};
-use crate::cli::verify::memory;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, cold_sort};
 use quorate_explorer::{Search, Target};

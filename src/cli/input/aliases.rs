@@ -1,8 +1,8 @@
 //! Understands what people type for another command.
 
+use crate::cli::input::stories;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::values::find_name;
-use crate::cli::verify::stories;
 use quorate_specification::GOALS;
 
 /// Returns the command line that is meant.

@@ -1,8 +1,8 @@
 //! Minimises the failure of a simulation within a time limit, and describes progress and result.
 
+use crate::cli::report::diagram;
 use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{count, seconds};
-use crate::cli::verify::diagram;
 use quorate_models::Stopper;
 use quorate_models::simulation::minimise::{self, Minimised};
 use quorate_models::simulation::{Failure, Settings};

@@ -3,10 +3,10 @@
 //! A variant of the protocol may break a rule that says "majority", and still be safe. So a second
 //! search checks the end-to-end properties alone.
 
+use crate::cli::report::stale_read::Harm;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::{grouped, labelled};
 use crate::cli::shell::values::one_of;
-use crate::cli::verify::stale_read::Harm;
 use quorate_models::{
     Bounds, Counterexample, Engine, Limits, ModelCheck, StopReason, Stopper, Verdict,
 };

@@ -1,5 +1,7 @@
 //! `quorate audit --trace`: checks the trace of any Raft implementation against the proved protocol.
 
+use crate::cli::report::conclusion::Conclusion;
+use crate::cli::report::invariants;
 use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
@@ -7,8 +9,6 @@ use crate::cli::shell::output_file;
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print, print_json};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped};
 use crate::cli::shell::values::Format;
-use crate::cli::verify::conclusion::Conclusion;
-use crate::cli::verify::invariants;
 use quorate_explorer::foreign;
 use quorate_specification::custom::Properties;
 use quorate_trace::{

@@ -1,13 +1,11 @@
 //! Words the part of each report that is about the user's properties.
 
-pub(crate) use super::invariant_files::Invariants;
-
+use crate::cli::report::conclusion::UNKNOWN_MESSAGES;
+use crate::cli::report::properties;
+use crate::cli::report::stale_read::Harm;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::{Colour, note};
 use crate::cli::shell::text::{count, labelled, wrapped};
-use crate::cli::verify::conclusion::UNKNOWN_MESSAGES;
-use crate::cli::verify::properties;
-use crate::cli::verify::stale_read::Harm;
 use quorate_cluster::CollectMap;
 use quorate_specification::Scenario;
 use quorate_specification::custom::{EVALUATION, Properties, VacuousImplication};

@@ -10,10 +10,10 @@ mod scenario;
 mod step;
 
 use crate::cli::shell::exit::Failure;
+use crate::cli::shell::files::Files;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::note;
 use crate::cli::shell::values;
-use crate::cli::verify::files::Files;
 use documents::Documents;
 use quorate_audit::Report;
 use quorate_models::Counterexample;

@@ -1,9 +1,9 @@
 //! Finds the built-in stories by name.
 
+use crate::cli::input::scenario_file;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::values::{find_name, nearest_name};
-use crate::cli::verify::scenario_file;
 use quorate_explorer::{Story, stories};
 use std::path::Path;
 

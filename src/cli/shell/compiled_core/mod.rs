@@ -18,14 +18,14 @@ const SOURCES: &str = env!("QUORATE_CORE_SOURCES");
 
 /// What a command does in a clone with another core.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum OnDifference {
+pub(crate) enum OnDifference {
     Refuse,
     Warn,
 }
 
 /// Compares the compiled core with that of the clone around the working directory, if there is one.
 /// `rebuild` is the cargo command that builds and starts the command of that clone.
-pub(super) fn compare(
+pub(crate) fn compare(
     rebuild: &str,
     line: &CommandLine,
     on_difference: OnDifference,
@@ -52,7 +52,7 @@ pub(super) fn compare(
 
 /// Returns the form of `rebuild` that works `depth` folders below the root of the clone.
 fn remedy(rebuild: &str, depth: usize) -> String {
-    let root = "../".repeat(depth);
+    let root = "../../verify/".repeat(depth);
     let mut command = rebuild.to_owned();
     if depth > 0 {
         // Cargo would choose the package of the working directory, and an alias takes no options.

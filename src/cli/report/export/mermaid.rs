@@ -3,8 +3,8 @@
 //! A message is an arrow at the step that delivers or loses it. All other actions are notes.
 
 use super::step::Step;
+use crate::cli::report::diagram::{label, names_new_term};
 use crate::cli::shell::escape;
-use crate::cli::verify::diagram::{label, names_new_term};
 use quorate_cluster::{Action, Server};
 use quorate_core::{Index, Role, Term};
 use quorate_specification::Violation;
