@@ -3,20 +3,14 @@
 use crate::cli::input::bound_options::BoundOptions;
 use crate::cli::input::invariant_files::Invariants;
 use crate::cli::report::export::Export;
-use crate::cli::shell::command_line::CommandLine;
-use crate::cli::shell::exit::Failure;
 use crate::cli::shell::files::Files;
-use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::memory;
 use crate::cli::shell::values::{self, Format, one_of};
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::selection::AnyName;
 use clap::{Command, FromArgMatches};
 use quorate_models::on_disk::has_checkpoint;
-use quorate_models::{Assumption, Bounds, Calm, Engine, Limits, Mode, ModelCheck, NAMED, Named};
-use quorate_specification::recovery::Possibility;
-use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
-use std::fmt::Display;
+use quorate_models::{Assumption, Calm, Engine, Limits, NAMED, Named};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -80,7 +74,7 @@ pub(crate) struct CheckArguments {
     state_limit: Option<u64>,
     /// Memory limit per process, such as 800M or 4G [default: 90% of available memory]
     #[arg(long, value_name = "SIZE", value_parser = values::size)]
-    memory_limit: Option<u64>,
+    pub(super) memory_limit: Option<u64>,
     /// Save checkpoints in this directory, and resume from them on the next run
     #[arg(long, value_name = "DIR")]
     pub(crate) checkpoint: Option<PathBuf>,
@@ -92,10 +86,10 @@ pub(crate) struct CheckArguments {
     /// none, or some of down, hung, two-way, one-way. Without a list: down, hung, and with up to
     /// three servers one-way
     #[arg(long, value_name = "FAULTS", value_parser = liveness::faults)]
-    convergence: Option<Option<Calm>>,
+    pub(super) convergence: Option<Option<Calm>>,
     /// Order of messages in the check of liveness; implies --convergence [default: sent]
     #[arg(long = "message-order", value_name = "ORDER", value_parser = one_of([("sent", false), ("any", true)]))]
-    any_order: Option<bool>,
+    pub(super) any_order: Option<bool>,
     /// After a violation of a local rule, check the end-to-end properties for at most this time
     #[arg(long, value_name = "TIME|no", value_parser = time_or_no, default_value = "10s")]
     pub(crate) end_to_end: Duration,
@@ -107,7 +101,7 @@ pub(crate) struct CheckArguments {
     pub(crate) formulas: bool,
     /// Use the plain model, which compares whole cluster states: simple but slow
     #[arg(long)]
-    plain: bool,
+    pub(super) plain: bool,
     /// Validate symmetry reduction: repeat every step under each permutation of server ids
     #[arg(long)]
     pub(crate) validate: bool,
@@ -124,7 +118,7 @@ pub(crate) struct CheckArguments {
     pub(crate) update_counts: bool,
     /// Start this many processes on this machine
     #[arg(long, value_name = "N", value_parser = values::number::<usize>(1..=64, 2), help_heading = PROCESSES)]
-    processes: Option<usize>,
+    pub(super) processes: Option<usize>,
     /// Join the processes listed in a file, one HOST:PORT per line
     #[arg(long, value_name = "FILE", help_heading = PROCESSES)]
     pub(crate) hosts: Option<PathBuf>,
@@ -173,44 +167,8 @@ impl CheckArguments {
         self.name.map_or(Some(&NAMED[0]), quorate_models::find)
     }
 
-    /// Returns a model's bounds with the overrides from the command line.
-    pub(crate) fn bounds(&self, model: &Named) -> Bounds {
-        let bounds = self.changes.apply(model.bounds);
-        // Other properties do not need the refinement check.
-        let refinement = bounds.refinement && self.property.is_none_or(needs_refinement);
-        Bounds { refinement, ..bounds }
-    }
-
-    /// Returns how states are compared. Some bounds allow only the plain mode.
-    pub(crate) fn mode(&self, model: &Named) -> Mode {
-        self.bounds(model).mode(if self.plain { Mode::Plain } else { Mode::Fast })
-    }
-
-    /// Returns the check of a model that these arguments describe, without its resources.
-    pub(crate) fn check(&self, model: &Named) -> ModelCheck {
-        let mut check = ModelCheck::named(model)
-            .bounds(self.bounds(model))
-            .engine(self.engine())
-            .mode(self.mode(model))
-            .property(self.property)
-            .ordered_timers(self.has_ordered_timers())
-            .term_step(self.term_step.unwrap_or(1))
-            .validate(self.validate);
-        if let Some(recovery) = self.recovery {
-            check = check.recovery(recovery);
-        }
-        let check = self.without.iter().copied().fold(check, ModelCheck::without);
-        if !self.asks_for_convergence() {
-            return check;
-        }
-        let usual = Calm::usual(self.bounds(model).servers);
-        let mut calm = self.convergence.flatten().unwrap_or(usual);
-        calm.any_order = self.any_order == Some(true);
-        check.convergence(calm)
-    }
-
     /// Returns the engine that the user has named, or that the other options need.
-    fn engine(&self) -> Engine {
+    pub(super) fn engine(&self) -> Engine {
         if let Some(engine) = self.search {
             engine
         } else if self.is_on_disk() {
@@ -253,11 +211,6 @@ impl CheckArguments {
         }
     }
 
-    /// Returns whether the search is the covering one.
-    pub(crate) fn covers(&self, model: &Named) -> bool {
-        self.check(model).chosen_engine() == Engine::Covering
-    }
-
     /// Returns the options that override the bounds, as they were given.
     pub(crate) fn changes(&self) -> String {
         self.changes.words()
@@ -295,135 +248,4 @@ impl CheckArguments {
         let memory = self.memory_limit.or_else(|| memory::default_limit().map(share));
         Limits { time: self.time_limit, states: self.state_limit, memory }
     }
-
-    /// Rejects a property that the other options exclude.
-    fn validate_property(&self, model: &Named, line: &CommandLine) -> Result<(), Failure> {
-        let Some(property) = self.property else { return Ok(()) };
-        let bounds = self.changes.apply(model.bounds);
-        let is_given = self.changes.has("refinement");
-        let subject = format!("--property: {property:?}");
-        if self.continues {
-            return refuse(&subject, "all properties with --continue", &line.without("--property"));
-        }
-        if Possibility::named(property).is_some() && self.recovery == Some(false) {
-            return refuse(&subject, "--recovery yes", &line.with("--recovery", "yes"));
-        }
-        if property == FORMULAS && !self.formulas {
-            return refuse(&subject, "--formulas", &format!("{line} --formulas"));
-        }
-        if needs_refinement(property) && !bounds.refinement {
-            return refuse(&subject, "--refinement yes", &line.with("--refinement", "yes"));
-        }
-        if !needs_refinement(property) && bounds.refinement && is_given {
-            let expected = "a property of the refinement";
-            return refuse(&subject, expected, &line.with("--property", REFINEMENT));
-        }
-        Ok(())
-    }
-
-    /// Rejects conflicts between the engine and process options.
-    fn validate_engine(&self, line: &CommandLine) -> Result<(), Failure> {
-        let on_disk = line.with("--search", "disk");
-        if self.hosts.is_some() && self.processes.is_some() {
-            let expected = "either --processes or --hosts";
-            return refuse("--processes", expected, &line.without("--processes"));
-        }
-        if self.hosts.is_some() && self.process.is_none() {
-            return refuse("--hosts", "--process too", &line.with("--process", "0"));
-        }
-        if self.hosts.is_none() && self.process.is_some() {
-            let local = line.without("--process").with("--processes", "2");
-            return refuse("--process", "--hosts too", &local);
-        }
-        let is_distributed = self.processes.is_some() || self.hosts.is_some();
-        let is_in_memory = self.search.is_some_and(|engine| engine != Engine::OnDisk);
-        if is_distributed && is_in_memory {
-            return refuse("--search", "disk with several processes", &on_disk);
-        }
-        let without_checkpoints = match self.search {
-            Some(Engine::Stateright) => Some("stateright's checker"),
-            Some(Engine::Covering) => Some("the covering search"),
-            Some(Engine::Product) => Some("the product search"),
-            _ => None,
-        };
-        if let Some(search) = without_checkpoints.filter(|_| self.checkpoint.is_some()) {
-            let subject = &format!("--checkpoint: {search} saves none");
-            let resumable = if self.checkpoint.as_deref().is_some_and(has_checkpoint) {
-                on_disk
-            } else {
-                line.with("--search", "dfs")
-            };
-            return refuse(subject, "a depth-first or on-disk search", &resumable);
-        }
-        if self.checkpoint.is_some() && self.search == Some(Engine::BreadthFirst) {
-            return refuse("--checkpoint", "a depth-first or on-disk search", &on_disk);
-        }
-        Ok(())
-    }
-
-    /// Rejects incompatible options.
-    pub(crate) fn validate_together(&self, line: &CommandLine) -> Result<(), Failure> {
-        let Some(model) = self.model() else {
-            let is_other = |word: &&std::ffi::OsString| {
-                let word = word.to_string_lossy();
-                word.starts_with('-') && !word.starts_with("--format")
-            };
-            return match line.options().iter().find(is_other) {
-                Some(word) => refuse(
-                    &format!("option: {word:?}"),
-                    &format!("no option but --format with {QUORUM_WITHOUT_LEADER}"),
-                    &format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}"),
-                ),
-                None => Ok(()),
-            };
-        };
-        if self.memory_limit.is_some() && !memory::IS_MEASURED {
-            let subject = "--memory-limit: the memory is not measured on Windows";
-            let bounded = line.without("--memory-limit").with("--state-limit", "10000000");
-            return refuse(subject, "a limit of states or time, or WSL", &bounded);
-        }
-        self.validate_property(model, line)?;
-        self.validate_engine(line)?;
-        let bounds = self.changes.apply(model.bounds);
-        if self.formulas && !self.bounds(model).refinement {
-            let expected = "a comparison with the abstract protocol";
-            return refuse(
-                "--formulas: no abstract actions",
-                expected,
-                &format!("{QUORATE} check refinement --formulas"),
-            );
-        }
-        self.changes.must_take_effect(&bounds, line)?;
-        if self.validate && self.mode(model) == Mode::Plain {
-            return refuse(
-                "--validate: plain mode",
-                "the fast mode",
-                &format!("{QUORATE} check small --validate"),
-            );
-        }
-        let has_other_states = bounds != model.bounds
-            || self.check(model).checked_bounds() != self.bounds(model)
-            || self.has_ordered_timers()
-            || !self.without.is_empty()
-            || self.term_step.is_some();
-        if self.update_counts && (self.property.is_some() || has_other_states) {
-            let suggestion = format!("{QUORATE} check {} --update-counts", model.name);
-            return refuse(
-                "--update-counts",
-                "every property and the bounds of the model",
-                &suggestion,
-            );
-        }
-        Ok(())
-    }
-}
-
-/// Rejects an option and suggests a replacement.
-fn refuse(subject: &str, expected: &str, suggestion: &dyn Display) -> Result<(), Failure> {
-    Err(Failure::usage(format_args!("{subject}; expected {expected}; try {suggestion}")))
-}
-
-/// Returns whether a property belongs to the refinement check.
-fn needs_refinement(property: &str) -> bool {
-    [REFINEMENT, COUPLED, FORMULAS].contains(&property)
 }

@@ -3,8 +3,9 @@
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::program;
 use crate::cli::verify::check::arguments::CheckArguments;
+use crate::cli::verify::check::resolved::Resolved;
 use quorate_models::on_disk::has_checkpoint;
-use quorate_models::{Checkpoint, Mode, Named};
+use quorate_models::{Checkpoint, Mode};
 use quorate_specification::custom::Properties;
 use std::fmt::{self, Display};
 use std::fs::File;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 /// Opens the checkpoint directory, if one is given.
 pub(super) fn open(
     arguments: &CheckArguments,
-    model: &Named,
+    resolved: &Resolved,
     custom: &Properties,
 ) -> Result<Option<Arc<Checkpoint>>, Failure> {
     let Some(folder) = &arguments.checkpoint else { return Ok(None) };
@@ -23,7 +24,8 @@ pub(super) fn open(
         let why = "checkpoint of a search on disk; leave out --search, or choose another folder";
         return Err(refuse(format_args!("{}: {why}", folder.display())));
     }
-    let checkpoint = Checkpoint::open(folder, &Subject::of(arguments, model, custom)?.to_string());
+    let checkpoint =
+        Checkpoint::open(folder, &Subject::of(arguments, resolved, custom)?.to_string());
     Ok(Some(Arc::new(checkpoint.map_err(refuse)?)))
 }
 
@@ -48,12 +50,12 @@ pub(super) struct Subject {
 impl Subject {
     pub(super) fn of(
         arguments: &CheckArguments,
-        model: &Named,
+        resolved: &Resolved,
         custom: &Properties,
     ) -> Result<Subject, Failure> {
         let failed = |why| Failure::new(Exit::NoInput, format_args!("this program's file: {why}"));
         let build = format!("{}-{:016x}", env!("CARGO_PKG_VERSION"), build().map_err(failed)?);
-        Ok(Subject { model: with_options(arguments, model, custom), build })
+        Ok(Subject { model: with_options(arguments, resolved, custom), build })
     }
 }
 
@@ -64,8 +66,8 @@ impl Display for Subject {
 }
 
 /// Returns everything that changes the states or the checks of a search.
-fn with_options(arguments: &CheckArguments, model: &Named, custom: &Properties) -> String {
-    let mut text = format!("{}{}", model.name, arguments.changes());
+fn with_options(arguments: &CheckArguments, resolved: &Resolved, custom: &Properties) -> String {
+    let mut text = format!("{}{}", resolved.model.name, arguments.changes());
     // The name of the file does not matter, and its text is too long for an error message.
     if let Some(properties) = custom.text() {
         let mut hasher = DefaultHasher::new();
@@ -78,7 +80,7 @@ fn with_options(arguments: &CheckArguments, model: &Named, custom: &Properties) 
     text.extend(arguments.without.iter().map(|one| format!(" --without {}", one.name())));
     text.extend(arguments.term_step.map(|step| format!(" --term-step {step}")));
     for (flag, is_given) in [
-        (" --plain", arguments.mode(model) == Mode::Plain),
+        (" --plain", resolved.mode == Mode::Plain),
         (" --recovery no", arguments.recovery == Some(false)),
         (" --formulas", arguments.formulas),
         (" --validate", arguments.validate),

@@ -14,7 +14,8 @@ fn file() -> PathBuf {
 
 /// Returns the lines that record the counts of a complete search.
 fn lines(finished: &Finished<'_>) -> Vec<String> {
-    let Finished { arguments, model, outcome, .. } = finished;
+    let Finished { resolved, outcome, .. } = finished;
+    let model = &resolved.model;
     if let Some(product) = &outcome.product {
         return product_lines(model.name, product.counts).into();
     }
@@ -22,7 +23,7 @@ fn lines(finished: &Finished<'_>) -> Vec<String> {
     let report = &outcome.report;
     let states = match outcome.engine {
         Engine::Covering => covering_line(model.name, report.counts.distinct),
-        _ => count_line(model.name, arguments.mode(model), report.counts.distinct),
+        _ => count_line(model.name, resolved.mode, report.counts.distinct),
     };
     let sets = outcome.server_sets.map(|sets| sets_line(model.name, sets));
     [states].into_iter().chain(sets).collect()

@@ -27,14 +27,14 @@ impl Run<'_> {
 
     /// Says so if a model of the product search gets an exact one, which it was not made for.
     pub(super) fn warn_of_exact_search(&self, check: &ModelCheck) {
-        let is_replaced = self.model.uses_product_by_default()
+        let is_replaced = self.resolved.model.uses_product_by_default()
             && self.arguments.search.is_none()
             && check.chosen_engine() != Engine::Product;
         if !is_replaced {
             return;
         }
 
-        let risk = format!("an exact search of {} may not finish", self.model.name);
+        let risk = format!("an exact search of {} may not finish", self.resolved.model.name);
         note(&match self.why_not_product(check) {
             Some(why) => format!("{}; {risk}", without_remedy(&why)),
             None => {
@@ -52,7 +52,7 @@ impl Run<'_> {
     /// Returns the value of `--search` with which the command begins again after the memory has run
     /// out, if there is one.
     pub(super) fn search_in_less_memory(&self, outcome: &CheckOutcome) -> Option<&'static str> {
-        let Run { arguments, model, .. } = *self;
+        let Run { arguments, resolved, .. } = *self;
 
         // Never discard the work of earlier runs unless the user asks.
         if arguments.search.is_some() || outcome.report.restored > 0 {
@@ -61,7 +61,7 @@ impl Run<'_> {
         // A model without this record has too many states for any disk, unless a search of them all
         // is what has just run.
         let has_all_states = outcome.engine == Engine::DepthFirst;
-        if !has_all_states && model.recorded(Mode::Fast).is_none() {
+        if !has_all_states && resolved.model.recorded(Mode::Fast).is_none() {
             return None;
         }
 

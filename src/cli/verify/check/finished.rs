@@ -3,9 +3,10 @@
 use crate::cli::report::end_to_end::EndToEnd;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::arguments::CheckArguments;
+use crate::cli::verify::check::resolved::Resolved;
 use crate::cli::verify::check::verdicts::PropertyVerdict;
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots};
-use quorate_models::{Bounds, CheckOutcome, Coverage, ModelCheck, Named, Report};
+use quorate_models::{Bounds, CheckOutcome, Coverage, ModelCheck, Report};
 use quorate_proofs::evaluate::Evaluated;
 use quorate_specification::GOALS;
 use quorate_specification::custom::Properties;
@@ -15,7 +16,9 @@ use std::path::PathBuf;
 pub(crate) struct Finished<'a> {
     pub(crate) arguments: &'a CheckArguments,
     pub(crate) line: &'a CommandLine,
-    pub(crate) model: &'a Named,
+    pub(crate) resolved: &'a Resolved,
+    /// The check, which knows the required goals and the recorded counts.
+    pub(crate) check: ModelCheck,
     /// The properties of `--invariant` that were checked.
     pub(crate) custom: &'a Properties,
     pub(crate) outcome: CheckOutcome,
@@ -34,13 +37,8 @@ pub(crate) struct Finished<'a> {
 
 impl Finished<'_> {
     /// Returns the bounds that were checked.
-    pub(crate) fn bounds(&self) -> Bounds {
-        self.check().checked_bounds()
-    }
-
-    /// Returns the check, which knows the required goals and the recorded counts.
-    pub(crate) fn check(&self) -> ModelCheck {
-        self.arguments.check(self.model).properties(self.custom)
+    pub(crate) const fn bounds(&self) -> Bounds {
+        self.resolved.checked_bounds
     }
 
     /// Returns the kinds of actions that the bounds allow.

@@ -3,6 +3,7 @@
 pub(crate) mod arguments;
 mod assumptions;
 mod checkpoint;
+mod conflicts;
 mod counts;
 mod engine;
 mod finished;
@@ -15,6 +16,7 @@ mod product;
 mod progress;
 mod render;
 mod repeat;
+pub(crate) mod resolved;
 mod selection;
 mod verdicts;
 mod warnings;
@@ -39,12 +41,11 @@ use finished::Finished;
 pub(super) use on_disk::has_restarted;
 use progress::ProgressPrinter;
 use quorate_models::on_disk::{ErrorKind, Workers};
-use quorate_models::{
-    CheckError, CheckOutcome, Coverage, ModelCheck, Named, Report, StopReason, Verdict,
-};
+use quorate_models::{CheckError, CheckOutcome, Coverage, ModelCheck, Report, StopReason, Verdict};
 use quorate_proofs::evaluate::Formulas;
 use quorate_specification::ExtraCheck;
 use quorate_specification::custom::{EVALUATION, Properties};
+use resolved::Resolved;
 use std::path::PathBuf;
 use std::process::Child;
 use std::sync::Arc;
@@ -55,7 +56,7 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     let begun = on_disk::first_start();
     // This may start the program again, so it comes before any read of a file, which may be a pipe.
     if let Some(model) = arguments.model() {
-        request_huge_pages(arguments.covers(model));
+        request_huge_pages(Resolved::new(arguments, model).is_covering());
     }
     if arguments.local_processes() > 1
         && let Some(pipe) = arguments.invariants.pipe()
@@ -69,18 +70,23 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     let resolve = |word| selection::resolve(word, &custom, line);
     arguments.property = arguments.property.map(resolve).transpose()?;
     let arguments = &arguments;
-    arguments.validate_together(line)?;
-    let Some(model) = arguments.model() else { return without_leader::run(arguments.format) };
+    let Some(model) = arguments.model() else {
+        conflicts::must_have_only_format(line)?;
+        return without_leader::run(arguments.format);
+    };
+    // Only now is the property known, on which the bounds depend.
+    let resolved = &Resolved::new(arguments, model);
+    arguments.validate_together(resolved, line)?;
 
     let formulas = arguments.formulas.then(formulas::prepared);
-    let check = arguments.check(model).properties(&custom).extra_check(as_extra_check(&formulas));
+    let check = resolved.check().properties(&custom).extra_check(as_extra_check(&formulas));
     let custom = &check.promised_properties();
 
     let is_saved = arguments.is_on_disk() || arguments.checkpoint.is_some();
     liveness::must_be_possible(&check, is_saved, arguments.continues, line)?;
     if check.calm().is_some() {
         let is_typed = |flag: &str| arguments.changes.has(flag);
-        liveness::must_keep_typed_features(&arguments.bounds(model), is_typed, line)?;
+        liveness::must_keep_typed_features(&resolved.bounds, is_typed, line)?;
     }
     if arguments.update_counts && check.calm().is_some() {
         let next = format!("{QUORATE} check {} --update-counts", model.name);
@@ -89,7 +95,7 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     arguments.export.check()?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     memory::must_suffice(arguments.threads())?;
-    let run = Run { arguments, line, model, custom, begun, formulas };
+    let run = Run { arguments, line, resolved, custom, begun, formulas };
     if !arguments.is_on_disk() {
         return run.in_memory();
     }
@@ -104,7 +110,7 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
 struct Run<'a> {
     arguments: &'a CheckArguments,
     line: &'a CommandLine,
-    model: &'static Named,
+    resolved: &'a Resolved,
     /// The properties of `--invariant` that are checked.
     custom: &'a Properties,
     begun: Instant,
@@ -113,8 +119,8 @@ struct Run<'a> {
 
 impl Run<'_> {
     fn in_memory(&self) -> Result<Exit, Failure> {
-        let Run { arguments, line, model, custom, begun, .. } = *self;
-        let checkpoint = checkpoint::open(arguments, model, custom)?;
+        let Run { arguments, line, resolved, custom, begun, .. } = *self;
+        let checkpoint = checkpoint::open(arguments, resolved, custom)?;
         let resources = self.resources()?;
         let mut check = self.check(&resources);
         if let Some(checkpoint) = &checkpoint {
@@ -149,10 +155,10 @@ impl Run<'_> {
 
     /// Searches on disk. Adds the processes that it starts to `children`.
     fn on_disk(&self, children: &mut Vec<Child>) -> Result<Exit, Failure> {
-        let Run { arguments, line, model, custom, .. } = *self;
+        let Run { arguments, line, resolved, custom, .. } = *self;
         checkpoint::must_not_be_in_memory(arguments)?;
         on_disk::reserve_files(arguments.threads())?;
-        let subject = Subject::of(arguments, model, custom)?;
+        let subject = Subject::of(arguments, resolved, custom)?;
         let workers = self.workers(&subject, children)?;
         let Workers { process, processes, .. } = workers;
         let storage = on_disk::storage(arguments, &subject, processes);
@@ -232,8 +238,8 @@ impl Run<'_> {
     }
 
     fn check(&self, resources: &Resources) -> ModelCheck {
-        self.arguments
-            .check(self.model)
+        self.resolved
+            .check()
             .properties(self.custom)
             .extra_check(as_extra_check(&self.formulas))
             .compare_counts(!self.arguments.update_counts)
@@ -245,19 +251,20 @@ impl Run<'_> {
 
     /// Announces the start of the search.
     fn announce(&self) -> ProgressPrinter {
-        let Run { arguments, model, .. } = *self;
-        let check = arguments.check(model).properties(self.custom);
+        let Run { arguments, resolved, .. } = *self;
+        let check = resolved.check().properties(self.custom);
         if arguments.format == Format::Human {
-            let bounds = check.checked_bounds();
-            let subject = search::subject(model.name, &arguments.changes(), &bounds);
+            let subject = search::subject(
+                resolved.model.name,
+                &arguments.changes(),
+                &resolved.checked_bounds,
+            );
             note(&format!("checking {subject}"));
         }
-        arguments.changes.warn_of_excess_voters(&arguments.bounds(model), self.line);
+        arguments.changes.warn_of_excess_voters(&resolved.bounds, self.line);
         self.warn_of_exact_search(&check);
         if check.calm().is_some() {
-            liveness::warn_of_overridden(&arguments.bounds(model), |flag| {
-                arguments.changes.has(flag)
-            });
+            liveness::warn_of_overridden(&resolved.bounds, |flag| arguments.changes.has(flag));
         }
         invariants::warn_of_unchecked(self.custom.unchecked());
         if self.custom.temporal().next().is_some() {
@@ -278,7 +285,7 @@ impl Run<'_> {
         folder: Option<PathBuf>,
         processes: usize,
     ) -> Result<Exit, Failure> {
-        let Run { arguments, line, model, .. } = *self;
+        let Run { arguments, line, resolved, .. } = *self;
         let custom = &mut self.custom.clone();
         if matches!(outcome.report.verdict, Verdict::Exhausted) {
             custom.note_search(arguments.property, &outcome.goals_met());
@@ -288,7 +295,7 @@ impl Run<'_> {
         // With overridden bounds, the model's required goals may be unreachable, so they are only
         // listed. The product search has no goals.
         if outcome.product.is_none() {
-            let required = model.required.iter().copied();
+            let required = resolved.model.required.iter().copied();
             report.missing = required.filter(|name| !report.reached.contains(name)).collect();
         }
         // A search may have taken hours, so its report comes before any error in saving these
@@ -308,7 +315,8 @@ impl Run<'_> {
             end_to_end: self.end_to_end(resources, report),
             arguments,
             line,
-            model,
+            resolved,
+            check: resolved.check().properties(custom),
             custom,
             outcome,
             verdicts,
@@ -338,14 +346,13 @@ impl Run<'_> {
 
     /// Checks the end-to-end properties, if a search for all properties has ended at a local one.
     fn end_to_end(&self, resources: &Resources, report: &Report) -> Option<EndToEnd> {
-        let Run { arguments, model, .. } = *self;
+        let Run { arguments, resolved, .. } = *self;
         let time = arguments.end_to_end;
         let is_open =
             matches!(&report.verdict, Verdict::Violated(found) if is_local(found.property));
         (is_open && arguments.property.is_none() && !arguments.continues && !time.is_zero()).then(
             || {
-                let check = EndToEnd::check(&arguments.check(model).checked_bounds())
-                    .mode(arguments.mode(model));
+                let check = EndToEnd::check(&resolved.checked_bounds).mode(resolved.mode);
                 EndToEnd::search(
                     check.ordered_timers(arguments.has_ordered_timers()),
                     resources,

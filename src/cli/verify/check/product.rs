@@ -30,7 +30,8 @@ impl Finished<'_> {
         if let Verdict::CountChanged(_) = verdict {
             out.push_str(&search::meaning_of_changed_count());
         }
-        let subject = search::subject(self.model.name, &self.arguments.changes(), &self.bounds());
+        let subject =
+            search::subject(self.resolved.model.name, &self.arguments.changes(), &self.bounds());
         out.push_str(&line("model", &subject));
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&self.assumptions(WIDTH));
@@ -147,7 +148,7 @@ impl Finished<'_> {
             // search has them already.
             Verdict::Incomplete(
                 StopReason::Time(_) | StopReason::States(_) | StopReason::Memory(_),
-            ) if product.suspicion.is_none() && !self.model.uses_product_by_default() => {
+            ) if product.suspicion.is_none() && !self.resolved.model.uses_product_by_default() => {
                 self.next_commands().into_iter().take(1).chain([covering]).collect()
             }
             _ => self.next_commands().into_iter().take(1).collect(),

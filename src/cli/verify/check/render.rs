@@ -55,7 +55,10 @@ impl Finished<'_> {
             out.push_str(&meaning_of_changed_count());
         }
         let bounds = self.bounds();
-        out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
+        out.push_str(&line(
+            "model",
+            &subject(self.resolved.model.name, &self.arguments.changes(), &bounds),
+        ));
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&self.assumptions(WIDTH));
         out.push_str(&self.suspicion());
@@ -158,7 +161,7 @@ impl Finished<'_> {
 
     fn states(&self) -> String {
         let Counts { distinct, generated } = self.outcome.report.counts;
-        let recorded = match (&self.outcome.report.verdict, self.check().recorded_states()) {
+        let recorded = match (&self.outcome.report.verdict, self.check.recorded_states()) {
             (Verdict::Exhausted, Some(_)) => ", as expected",
             _ => "",
         };
@@ -233,7 +236,7 @@ impl Finished<'_> {
     }
 
     fn goals(&self) -> String {
-        let (required, reached) = (self.check().required_goals(), &self.outcome.report.reached);
+        let (required, reached) = (self.check.required_goals(), &self.outcome.report.reached);
         let found = required.iter().filter(|goal| reached.contains(goal)).count();
         let hint = if self.arguments.verbose { "" } else { " (-v lists them)" };
         let others = reached.len() - found;
@@ -320,7 +323,7 @@ impl Finished<'_> {
         let report = &self.outcome.report;
         let is_whole = !matches!(report.verdict, Verdict::Incomplete(_));
         let mut out = line("bounds", &self.bounds().in_words());
-        let mode = match (self.arguments.mode(self.model), self.bounds().why_plain()) {
+        let mode = match (self.resolved.mode, self.bounds().why_plain()) {
             (Mode::Plain, Some(why)) => format!("plain mode, because {why}"),
             (mode, _) => format!("{} mode", mode.name()),
         };
@@ -344,7 +347,7 @@ impl Finished<'_> {
         if let Some(exercised) = report.exercised {
             out.push_str(&line("abstract", &coverage::abstract_in_words(exercised, is_whole)));
         }
-        let required = self.check().required_goals();
+        let required = self.check.required_goals();
         for (label, names) in [
             ("required", required.to_vec()),
             ("reached", report.reached.clone()),
@@ -398,7 +401,10 @@ impl Finished<'_> {
         out.push_str(&invariants::left_out(self.custom));
         out.extend(self.end_to_end.iter().map(|verdict| end_to_end::line(&verdict.text())));
         let bounds = self.bounds();
-        out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
+        out.push_str(&line(
+            "model",
+            &subject(self.resolved.model.name, &self.arguments.changes(), &bounds),
+        ));
         out.push_str(&self.assumptions(WIDTH));
         out.push_str(&self.suspicion());
         out.push_str(&line("states", &self.states()));
@@ -458,7 +464,8 @@ impl Finished<'_> {
             return line.without_flag("--update-counts").to_string();
         }
 
-        let index = NAMED.iter().position(|model| model.name == self.model.name).unwrap_or(0);
+        let index =
+            NAMED.iter().position(|model| model.name == self.resolved.model.name).unwrap_or(0);
         // The product search checks no formulas, and no exact one finishes its models.
         let suits = |model: &&Named| self.custom.is_empty() || !model.uses_product_by_default();
         let Some(next) = NAMED[index + 1..].iter().find(suits) else {
@@ -518,7 +525,7 @@ impl Finished<'_> {
         let mut raised = bounds;
         BOUNDS.iter().find(|bound| bound.flag == "crashes")?.parse(&mut raised, &crashes).ok()?;
 
-        let check = self.check().bounds(raised);
+        let check = self.resolved.check().properties(self.custom).bounds(raised);
         let is_refused =
             check.chosen_engine() == Engine::Covering && check.why_not_covering().is_some();
         if is_refused || raised.mode(Mode::Fast) != bounds.mode(Mode::Fast) {

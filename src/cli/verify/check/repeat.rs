@@ -5,6 +5,7 @@
 
 use super::Run;
 use super::progress::ProgressPrinter;
+use super::resolved::Resolved;
 use super::verdicts::PropertyVerdict;
 use crate::cli::report::end_to_end::Resources;
 use crate::cli::report::invariants;
@@ -70,7 +71,9 @@ impl Run<'_> {
         for (name, custom) in own.chain(built_in.map(|name| (name, Properties::default()))) {
             let is_liveness = name == CONVERGENCE || custom.temporal().next().is_some();
             let arguments = &self.arguments.only(name, is_liveness);
-            let result = Run { arguments, custom: &custom, ..self.clone() }.search_again(resources);
+            let resolved = &Resolved::new(arguments, &self.resolved.model);
+            let run = Run { arguments, resolved, custom: &custom, ..self.clone() };
+            let result = run.search_again(resources);
             // A search misses a property that the other options exclude.
             if !result.as_ref().is_ok_and(|outcome| outcome.report.missing.contains(&name)) {
                 verdicts.push(PropertyVerdict::of(name, &result, &custom));

@@ -28,7 +28,7 @@ impl Finished<'_> {
         }
 
         // Options that only repeat the bounds of the model leave it a named one.
-        if self.arguments.changes.apply(self.model.bounds) == self.model.bounds {
+        if self.resolved.overridden_bounds == self.resolved.model.bounds {
             return Vec::new();
         }
         let given = BOUNDS.iter().filter(|bound| self.arguments.changes.has(bound.flag));

@@ -4,7 +4,7 @@ use crate::cli::report::end_to_end;
 use crate::cli::report::search::{changed_count, meaning_of_changed_count, next};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::memory;
-use crate::cli::verify::check::arguments::CheckArguments;
+use crate::cli::verify::check::resolved::Resolved;
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
 use quorate_models::{
@@ -35,8 +35,7 @@ pub(super) fn run(model: &Named, context: &Context) -> Outcome {
 
 /// Checks a model without liveness, with these arguments of `quorate check`.
 pub(super) fn run_adapted(words: &str, context: &Context) -> Outcome {
-    let arguments = CheckArguments::of(words);
-    let check = arguments.check(arguments.model().expect("a named model"));
+    let check = Resolved::of(words).check();
     run_safety(check.properties(&context.custom), &format!("{QUORATE} check {words}"), context)
 }
 
@@ -75,8 +74,7 @@ pub(super) fn run_liveness(words: &str, context: &Context) -> Outcome {
     let reads_logs = custom.temporal().any(|formula| formula.reads().logs());
     let snapshots = if reads_logs { " --snapshots never" } else { "" };
     let words = format!("{words} --property Convergence{snapshots}");
-    let arguments = CheckArguments::of(&words);
-    let check = arguments.check(arguments.model().expect("a named model")).properties(custom);
+    let check = Resolved::of(&words).check().properties(custom);
     let states = custom.temporal().any(|formula| formula.is_leads_to()).then_some(LEADS_TO_STATES);
     match run_within(check, states, context) {
         Ok(checked) => outcome(checked, &format!("{QUORATE} check {words}{option}")),

@@ -4,6 +4,7 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::Run;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::finished::Finished;
+use crate::cli::verify::check::resolved::Resolved;
 use quorate_models::{CheckOutcome, Named, StopReason, Stopper, Verdict, find};
 use quorate_specification::PROPERTIES;
 use quorate_specification::custom::Properties;
@@ -31,7 +32,8 @@ fn model(line: &str) -> &'static Named {
 
 fn checked(line: &str, model: &Named) -> Checked {
     let (arguments, _) = parse(line);
-    let outcome = arguments.check(model).limits(arguments.limits()).run(&mut |_| {});
+    let outcome =
+        Resolved::new(&arguments, model).check().limits(arguments.limits()).run(&mut |_| {});
     described(line, model, outcome.expect("a verdict"))
 }
 
@@ -39,11 +41,13 @@ fn described(line: &str, model: &Named, outcome: CheckOutcome) -> Checked {
     let (arguments, line) = parse(line);
     let (arguments, line) = (&arguments, &line);
     let custom = &Properties::default();
+    let resolved = &Resolved::new(arguments, model);
     let finished = Finished {
         end_to_end: None,
         arguments,
         line,
-        model,
+        resolved,
+        check: resolved.check(),
         custom,
         outcome,
         verdicts: Vec::new(),
@@ -132,7 +136,7 @@ fn interrupted_check_suggests_the_same_command() {
     let line = "elections --threads 2";
     let stopper = Stopper::default();
     stopper.interrupt();
-    let outcome = parse(line).0.check(model(line)).stopper(stopper).run(&mut |_| {});
+    let outcome = Resolved::of(line).check().stopper(stopper).run(&mut |_| {});
     let mut found = described(line, model(line), outcome.expect("a verdict"));
     assert!(
         found.verdict.starts_with("INCOMPLETE: stopped by an interrupt; "),
@@ -160,8 +164,7 @@ fn large_check_names_the_size_of_fingerprints() {
 #[test]
 fn other_bounds_have_no_recorded_counts_and_no_required_goals() {
     let recorded_and_required = |line| {
-        let (arguments, _) = parse(line);
-        let check = arguments.check(model(line));
+        let check = Resolved::of(line).check();
         (check.recorded_states().is_some(), !check.required_goals().is_empty())
     };
     assert_eq!(recorded_and_required("pair --crashes 0"), (false, false));
@@ -176,7 +179,8 @@ fn flags_exempt_a_search_from_the_recorded_sets_of_servers() {
     let recorded_sets = |text| {
         let ((arguments, line), begun) = (&parse(text), Instant::now());
         let (custom, limits) = (&Properties::default(), arguments.limits());
-        let run = Run { arguments, line, model: model(text), custom, begun, formulas: None };
+        let resolved = &Resolved::of(text);
+        let run = Run { arguments, line, resolved, custom, begun, formulas: None };
         let resources = Resources { threads: 1, limits, begun, stopper: Stopper::default() };
         run.check(&resources).recorded_sets()
     };

@@ -4,7 +4,7 @@ use super::features::Evidence;
 use super::models::Model;
 use crate::cli::report::diagram;
 use crate::cli::shell::invocation::QUORATE;
-use crate::cli::verify::check::arguments::CheckArguments;
+use crate::cli::verify::check::resolved::Resolved;
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::model::run_within;
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
@@ -23,9 +23,7 @@ pub(super) struct Searched {
 pub(super) fn search(model: &Model, state_limit: u64, context: &Context) -> Searched {
     // The check comes from the command line that a violation prints, so the two cannot differ.
     let words = format!("{} --property {END_TO_END} --search covering", model.arguments);
-    let arguments = CheckArguments::of(&words);
-    let named = arguments.model().expect("a named model");
-    let mut check = arguments.check(named).properties(&context.custom);
+    let mut check = Resolved::of(&words).check().properties(&context.custom);
 
     let mut goals = Vec::new();
     let mut witnesses = Vec::new();

@@ -3,7 +3,7 @@ use super::models::{self, Model, Origin};
 use super::report::coverage;
 use super::search::search;
 use super::{End, FIRST_SIZE, Sweep, Task};
-use crate::cli::verify::check::arguments::CheckArguments;
+use crate::cli::verify::check::resolved::Resolved;
 use crate::cli::verify::ci::context::{Budget, Context, Request};
 use crate::cli::verify::ci::outcome::{Kind, NotRun, Outcome};
 use quorate_models::Stopper;
@@ -91,8 +91,7 @@ fn each_pair_has_a_model_on_each_cluster_and_the_smallest_is_first() {
 
 #[test]
 fn a_pair_has_the_log_entries_of_both_features() {
-    let arguments = CheckArguments::of(&model("3of4/joint+command", "").arguments);
-    let bounds = arguments.bounds(arguments.model().unwrap());
+    let bounds = Resolved::of(&model("3of4/joint+command", "").arguments).bounds;
     assert_eq!((bounds.voters, bounds.servers, bounds.changes, bounds.commands), (3, 4, 1, 1));
     assert_eq!(bounds.max_log, 5, "two no-ops, two configurations and a command");
 }
