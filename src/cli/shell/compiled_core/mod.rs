@@ -52,7 +52,7 @@ pub(crate) fn compare(
 
 /// Returns the form of `rebuild` that works `depth` folders below the root of the clone.
 fn remedy(rebuild: &str, depth: usize) -> String {
-    let root = "../../verify/".repeat(depth);
+    let root = "../".repeat(depth);
     let mut command = rebuild.to_owned();
     if depth > 0 {
         // Cargo would choose the package of the working directory, and an alias takes no options.
