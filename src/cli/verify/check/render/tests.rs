@@ -5,7 +5,7 @@ use crate::cli::verify::check::Run;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::resolved::Resolved;
-use quorate_models::{CheckOutcome, Named, StopReason, Stopper, Verdict, find};
+use quorate_models::{Bounds, CheckOutcome, Named, StopReason, Stopper, Verdict, find};
 use quorate_specification::PROPERTIES;
 use quorate_specification::custom::Properties;
 use std::time::Instant;
