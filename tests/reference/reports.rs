@@ -2,7 +2,7 @@
 
 use crate::fields::Fields;
 use crate::page::{Page, code, first_word};
-use crate::{HARNESS, SERVERS, assert_same, output, scenarios, source};
+use crate::{HARNESS, assert_same, output, scenarios};
 use quorate_specification::{Scenario, frames};
 use serde_json::{Value, json};
 use std::fs;
@@ -27,14 +27,10 @@ fn with_vacuous_invariant(directory: &Path, arguments: &str) -> String {
     format!("{arguments} --invariant mine.tla")
 }
 
-/// Takes the fields of a violation out of a table, and looks for them in the source instead.
-/// Correct servers violate nothing, so there is no real report with these fields.
-fn compare_violation_with_source(fields: &mut Fields, path: &str) {
-    let source = source::files(path).concat();
-    let (_, rest) = source.rsplit_once("let violation =").expect("the code of the report");
-    let (_, rest) = rest.split_once("json!({").expect("the object of the violation");
-    let (object, _) = rest.split_once("})").expect("the end of the object");
-    assert_same(path, fields.remove_below("violation"), object.split('"').skip(1).step_by(2));
+/// Writes a file with a property that no state satisfies, and adds it to some arguments.
+fn with_false_invariant(directory: &Path, arguments: &str) -> String {
+    fs::write(directory.join("false.tla"), "P == FALSE").expect("a folder");
+    format!("{arguments} --invariant false.tla")
 }
 
 #[test]
@@ -99,25 +95,27 @@ fn simulate() {
 #[test]
 fn simulate_servers() {
     let sample = report(Path::new("."), "simulate-servers --seeds 1 --servers 1 --duration 1s", 0);
-    let mut fields = Fields::of(PAGE, "Simulate-servers");
-    compare_violation_with_source(&mut fields, "src/cli/verify/simulate_servers/render.rs");
-    fields.assert_describes(&[sample]);
+    // Correct servers violate nothing. A unit test compares this file with the rendering of a
+    // constructed violation.
+    let violation = include_str!("../../src/cli/verify/simulate_servers/violation.json");
+    let violation: Value = serde_json::from_str(violation).expect("JSON");
+    Fields::of(PAGE, "Simulate-servers")
+        .assert_describes(&[sample, json!({ "violation": violation })]);
 }
 
 #[test]
 fn audit_and_log_lines() {
-    let mut cluster = SERVERS.prepare("audit", 1, &["--log-format", "json"]);
+    let mut cluster = crate::SERVERS.prepare("audit", 1, &["--log-format", "json"]);
     cluster.is_recorded = true;
     cluster.start_all();
     cluster.stop(0);
 
-    let mut fields = Fields::of(PAGE, "Audit");
-    compare_violation_with_source(&mut fields, "src/cli/verify/audit/mod.rs");
     let recordings = cluster.recordings();
-    let audit = |line: &str| report(&recordings, line, 0);
-    fields.assert_describes(&[
-        audit("audit ."),
-        audit(&with_vacuous_invariant(&recordings, "audit .")),
+    let audit = |line: &str, code| report(&recordings, line, code);
+    Fields::of(PAGE, "Audit").assert_describes(&[
+        audit("audit .", 0),
+        audit(&with_vacuous_invariant(&recordings, "audit ."), 0),
+        audit(&with_false_invariant(&recordings, "audit ."), 1),
     ]);
 
     // Warnings have more fields, and depend on the machine.
@@ -140,7 +138,8 @@ fn history() {
 #[test]
 fn junit() {
     let directory = HARNESS.directory("junit");
-    output(&directory, "ci --budget 1e-9s --threads 1 --junit report.xml", 1);
+    // The first check fails, and the others are skipped.
+    output(&directory, &with_false_invariant(&directory, "ci --threads 1 --junit report.xml"), 1);
     let xml = fs::read_to_string(directory.join("report.xml")).expect("a report");
     let tags = xml.split('<').filter(|tag| tag.starts_with(|c: char| c.is_ascii_lowercase()));
     let actual = tags.flat_map(|tag| {
@@ -148,13 +147,10 @@ fn junit() {
         let names = names.filter_map(|part| part.rsplit(' ').next());
         names.map(move |attribute| format!("{} {attribute}", first_word(tag)))
     });
-    // No check of a correct core fails.
-    let source = source::files("src/cli/verify/ci").concat();
-    let failure = source.contains("<failure message=").then(|| "failure message".to_owned());
 
     let documented = PAGE.rows("element").into_iter().flat_map(|row| {
         let element = code(&row[0]).remove(0);
         code(&row[1]).into_iter().map(move |attribute| format!("{element} {attribute}"))
     });
-    assert_same("JUnit", documented, actual.chain(failure));
+    assert_same("JUnit", documented, actual);
 }

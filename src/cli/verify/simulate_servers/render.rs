@@ -164,16 +164,6 @@ impl Finished<'_> {
             (None, true) => "holds",
             (None, false) => "incomplete",
         };
-        let violation = self.failure.as_ref().and_then(|Failure { plan, outcome }| {
-            let violation = outcome.violation.as_ref()?;
-            Some(json!({
-                "property": violation.check,
-                "why": violation.why,
-                "seed": plan.seed,
-                "simulated_seconds": outcome.simulated.as_secs_f64(),
-                "again": repeat(plan),
-            }))
-        });
         json!({
             "verdict": verdict,
             "runs": self.total.runs,
@@ -185,7 +175,52 @@ impl Finished<'_> {
             "undecided": self.total.undecided,
             "next_seed": self.total.next_seed,
             "seconds": self.elapsed.as_secs_f64(),
-            "violation": violation,
+            "violation": self.failure.as_ref().and_then(violation_json),
         })
     }
+}
+
+/// Returns the violation of a failed run as one object.
+fn violation_json(Failure { plan, outcome }: &Failure) -> Option<Value> {
+    let violation = outcome.violation.as_ref()?;
+    Some(json!({
+        "property": violation.check,
+        "why": violation.why,
+        "seed": plan.seed,
+        "simulated_seconds": outcome.simulated.as_secs_f64(),
+        "again": repeat(plan),
+    }))
+}
+
+/// `tests/reference/reports.rs` compares the same file with the documented fields.
+#[test]
+fn violation_is_rendered_like_the_sample() {
+    use quorate_simulation::{Choices, Outcome, Violation};
+
+    let mut plan = Plan::new(7, &Choices::default());
+    plan.servers = 3;
+    plan.clients = 2;
+    plan.rate = 100;
+    plan.duration = Duration::from_secs(2);
+    plan.is_audited = true;
+    plan.faults.clear();
+    plan.changes.clear();
+    let outcome = Outcome {
+        violation: Some(Violation {
+            check: "AcknowledgedWritesSurvive",
+            why: "a write is lost".into(),
+        }),
+        simulated: Duration::from_millis(1500),
+        requests: 0,
+        faults: 0,
+        replacements: 0,
+        dead: 0,
+        is_undecided: false,
+        events: 0,
+        checksum: 0,
+        scenario: None,
+    };
+
+    let sample = serde_json::from_str(include_str!("violation.json")).expect("JSON");
+    assert_eq!(violation_json(&Failure { plan, outcome }), Some(sample));
 }
