@@ -25,10 +25,10 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 use verify::explore::FetchStatus;
 
-/// Leader-follower replication (Raft): proved safe, model-checked within bounds, and ready to run
+/// The command line.
 #[derive(Parser)]
 #[command(name = "quorate", version, arg_required_else_help = true, max_term_width = 100)]
-#[command(args_override_self = true, after_help = EXIT_CODES)]
+#[command(args_override_self = true, about = help::ABOUT, after_help = EXIT_CODES)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

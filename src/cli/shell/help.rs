@@ -1,17 +1,28 @@
-//! The text of `quorate --help`. It lists the subcommands by purpose, which clap cannot do.
+//! The text of `quorate --help` and of its man page. It lists the subcommands by purpose, which clap cannot do.
 
 use crate::cli::shell::invocation::QUORATE;
 use clap::Command;
 use std::fmt::Write;
 
-/// The headings and their subcommands, as in `src/guide/reference_command_line.md`.
+/// The first sentence of the README, without its links.
+pub(crate) const ABOUT: &str = "A reference implementation of Raft in Rust: a pure core, checked as a \
+    stateright model, and a thin threaded runtime that runs this core on real sockets and is tested \
+    with loom.";
+
+/// Names the thin runtime, which has no subcommand.
+const SMALL_CLUSTER: &str =
+    "The small cluster on that runtime is a separate program: start it with cargo thin in a clone.";
+
+/// The headings and their subcommands, as in `src/guide/reference_command_line.md`. Those of the full
+/// server come last.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Check the protocol", &["check", "inductive", "simulate", "prove", "ci", "coverage", "list"]),
     ("Look at runs", &["show", "replay", "explore"]),
-    ("Check servers", &["simulate-servers", "audit", "history"]),
-    ("Run servers", &["cluster", "serve", "certificates"]),
+    ("Check recordings", &["audit", "history"]),
+    ("Install", &["completions", "man"]),
+    ("Run the full server", &["cluster", "serve", "certificates", "simulate-servers"]),
     (
-        "Operate a cluster",
+        "Operate the full server",
         &[
             "status",
             "health",
@@ -24,7 +35,6 @@ const GROUPS: [(&str, &[&str]); 6] = [
             "snapshot",
         ],
     ),
-    ("Install", &["completions", "man"]),
 ];
 
 /// Makes the help list the subcommands in groups. A group that this build lacks is left out.
@@ -35,7 +45,8 @@ pub(crate) fn with_groups(command: Command) -> Command {
         let about = command.find_subcommand(*name)?.get_about()?;
         Some(format!("  {name:width$}  {about}\n"))
     };
-    let mut text = String::from("{about-with-newline}\nUsage: quorate COMMAND [OPTIONS]\n\n");
+    let mut text =
+        format!("{{about-with-newline}}\n{SMALL_CLUSTER}\n\nUsage: quorate COMMAND [OPTIONS]\n\n");
     for (heading, names) in GROUPS {
         let rows: String = names.iter().filter_map(row).collect();
         if !rows.is_empty() {
@@ -46,6 +57,15 @@ pub(crate) fn with_groups(command: Command) -> Command {
         "Start with {QUORATE} check leader-change. {QUORATE} help COMMAND explains a command."
     ));
     command.help_template(text + "{after-help}\n")
+}
+
+/// Gives the man page the introduction and the order of the help. Man pages ignore its template.
+pub(crate) fn for_man_page(command: Command) -> Command {
+    let names = Vec::from_iter(GROUPS.iter().flat_map(|(_, names)| *names));
+    command.long_about(format!("{ABOUT}\n\n{SMALL_CLUSTER}")).mut_subcommands(|subcommand| {
+        let position = names.iter().position(|name| **name == subcommand.get_name());
+        subcommand.display_order(position.unwrap_or(names.len()))
+    })
 }
 
 #[test]

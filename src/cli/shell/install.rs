@@ -1,6 +1,7 @@
 //! `quorate completions` and `quorate man`: generate shell completions and man pages.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::help;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::print_unwrapped;
 use clap::Command;
@@ -37,7 +38,7 @@ pub(crate) fn completions(
 pub(crate) fn man(arguments: &ManArguments, command: Command) -> Result<Exit, Failure> {
     let directory = &arguments.directory;
     fs::create_dir_all(directory)
-        .and_then(|()| clap_mangen::generate_to(command, directory))
+        .and_then(|()| clap_mangen::generate_to(help::for_man_page(command), directory))
         .map_err(|error| {
             let show = directory.display();
             let what =
