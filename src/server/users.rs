@@ -1,7 +1,7 @@
 //! Password authentication for clients and operators.
 //!
 //! The user list has a name, a right and the SHA-256 of a password on each line; see
-//! `src/guide/reference_formats.md`. Passwords must be random. Such passwords cannot be
+//! `src/guide/server/reference_files.md`. Passwords must be random. Such passwords cannot be
 //! brute-forced, so a fast hash is enough.
 
 use quorate_kv::{Access, Right};

@@ -8,7 +8,8 @@ use crate::page::{Page, read};
 const INDEX: &str = "README";
 
 /// The references in which a reader looks up one section. The others define one language or table.
-const LOOKED_UP: [&str; 6] = ["command_line", "commands", "formats", "http", "reports", "settings"];
+const LOOKED_UP: [&str; 7] =
+    ["command_line", "commands", "files", "formats", "http", "reports", "settings"];
 
 /// Returns the texts between `start` and the next `end`.
 fn between<'a>(text: &'a str, start: &'a str, end: char) -> impl Iterator<Item = &'a str> {

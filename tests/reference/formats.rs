@@ -10,6 +10,7 @@ use std::fs;
 use std::path::Path;
 
 const PAGE: Page = Page(include_str!("../../src/guide/reference_formats.md"));
+const SERVER: Page = Page(include_str!("../../src/guide/server/reference_files.md"));
 
 // The layouts that are specified beside their code.
 const WAL: Page = Page(include_str!("../../src/replica/wal/FORMAT.md"));
@@ -26,9 +27,10 @@ fn list(directory: &Path) -> Vec<String> {
     entries.map(|entry| entry.expect("an entry").file_name().display().to_string()).collect()
 }
 
-/// Returns the first bytes and the version of a format, as the overview states them.
+/// Returns the first bytes and the version of a format, as the overview of its page states them.
 fn overview(format: &str) -> (Vec<u8>, u32) {
-    let row = PAGE.rows("format").into_iter().find(|row| row[0].starts_with(&format!("[{format}")));
+    let rows = [PAGE.rows("format"), SERVER.rows("format")].concat();
+    let row = rows.into_iter().find(|row| row[0].starts_with(&format!("[{format}")));
     let row = row.expect("a documented format");
     (code(&row[2]).concat().replace("\\0", "\0").into_bytes(), row[1].parse().expect("a version"))
 }
@@ -106,7 +108,7 @@ fn files_of_a_server() {
     output(&cluster.directory, &format!("backup {} backup", cluster.client_ports()[0]), 0);
     cluster.stop(0);
 
-    let documented = PAGE.section("Data directory").names("file");
+    let documented = SERVER.section("Data directory").names("file");
     for name in list(&cluster.data(0)) {
         assert!(documented.contains(&name), "the reference lacks the file {name}");
     }
@@ -127,7 +129,7 @@ fn files_of_checks() {
 
     let line = "simulate-servers --seeds 1 --servers 1 --duration 1s --progress progress.json";
     output(&directory, line, 0);
-    Fields::of(PAGE, "Progress file").assert_describes(&[json("progress.json")]);
+    Fields::of(SERVER, "Progress file").assert_describes(&[json("progress.json")]);
 
     output(&directory, "check small --servers 1 --wipes 1 --save run.txt", 1);
     assert_text_start("scenario", &read(directory.join("run.txt")));
@@ -160,8 +162,8 @@ fn files_of_checkpoints() {
 fn files_of_the_certificates() {
     let directory = HARNESS.directory("certificates");
     output(&directory, "certificates . --cluster orders 1=localhost", 0);
-    assert_same("directories", PAGE.names("directory"), list(&directory));
-    for row in PAGE.rows("directory") {
+    assert_same("directories", SERVER.names("directory"), list(&directory));
+    for row in SERVER.rows("directory") {
         assert_same(&row[0], code(&row[1]), list(&directory.join(&code(&row[0])[0])));
     }
 }

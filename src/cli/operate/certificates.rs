@@ -1,8 +1,8 @@
 //! `quorate certificates`: creates the certificates and the initial password for a small cluster.
 //!
 //! The certificate authority stays on the operator's machine. Each server's directory holds
-//! everything that the server needs, and nothing else. `src/guide/reference_formats.md` lists the
-//! files.
+//! everything that the server needs, and nothing else. `src/guide/server/reference_files.md`
+//! lists the files.
 //!
 //! Later runs reuse the authority. They renew the certificates of the servers they name, and issue
 //! certificates to new ones. Passwords are left unchanged, and a new server gets the users of the

@@ -1,5 +1,5 @@
-//! Reads and writes the file `peers` of a data directory. `src/guide/reference_formats.md` has its
-//! format.
+//! Reads and writes the file `peers` of a data directory. `src/guide/server/reference_files.md`
+//! has its format.
 
 use super::AddressHistory;
 use quorate_core::ServerId;

@@ -1,7 +1,7 @@
 //! Names and lists the files of a log, and creates segments.
 //!
 //! A segment gets its name only when its whole length is durable. A segment that is shorter than
-//! its header says is therefore damaged. `src/guide/reference_formats.md` lists the files.
+//! its header says is therefore damaged. `src/guide/server/reference_files.md` lists the files.
 //!
 //! A file belongs to the log only if the log could have given it that name. No other file is read
 //! or removed.

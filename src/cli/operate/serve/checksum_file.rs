@@ -2,7 +2,7 @@
 //!
 //! A server usually restarts from a snapshot that has no checksum. Without this file, it could not be
 //! compared with the others until the next one is due, so a restart would hide data that differ.
-//! `src/guide/reference_formats.md` has the format.
+//! `src/guide/server/reference_files.md` has the format.
 
 use quorate_core::{Index, LogId};
 use quorate_server::SharedStore;
