@@ -1,0 +1,130 @@
+//! Runs the command of the small model, and compares its counts with the table in the README.
+//!
+//! `models/checker/tests/thin_model.rs` compares its states with those of the plain model. The step
+//! `thin-model` of `cargo xtask test --all` tests that it finds bugs.
+
+#![allow(dead_code, reason = "only the command uses some items of its modules")]
+
+#[path = "../bounds.rs"]
+mod bounds;
+#[path = "../memo.rs"]
+mod memo;
+#[path = "../model.rs"]
+mod model;
+#[path = "../properties.rs"]
+mod properties;
+#[path = "../server.rs"]
+mod server;
+#[path = "../verdict.rs"]
+mod verdict;
+
+use stateright::{Checker, Model};
+use std::process::{Command, Output};
+use std::time::Instant;
+
+const README: &str = include_str!("../README.md");
+
+fn run(arguments: &[&str]) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_quorate-thin-model")).args(arguments).output().unwrap()
+}
+
+/// Returns the name and the number of states of each model in the README.
+fn table() -> Vec<(&'static str, String)> {
+    let mut rows = Vec::new();
+    let (_, table) = README.split_once("| model | adds | states |\n|---|---|---|\n").unwrap();
+    for line in table.lines().take_while(|line| line.starts_with('|')) {
+        let cells = Vec::from_iter(line.split('|').map(str::trim));
+        rows.push((cells[1].trim_matches('`'), cells[3].replace(',', "")));
+    }
+    rows
+}
+
+/// Checks a model, which must pass with the count in the README. Returns the rest of its verdict.
+#[track_caller]
+fn pass(name: &str) -> String {
+    let (_, states) = table().into_iter().find(|row| row.0 == name).expect("a row in the README");
+    let begun = Instant::now();
+    let output = run(&[name]);
+    let verdict = String::from_utf8(output.stdout).unwrap();
+    assert_eq!(output.status.code(), Some(0), "{verdict}");
+
+    let progress = String::from_utf8(output.stderr).unwrap();
+    if begun.elapsed().as_secs() >= 10 {
+        assert!(progress.starts_with(&format!("searching {name}: ")), "no progress: {progress}");
+    }
+
+    let (first_line, rest) = verdict.split_once('\n').unwrap();
+    assert_eq!(
+        first_line,
+        format!("EXHAUSTED {name}: every property holds in all {states} states"),
+        "if the change of the count is intended, update models/thin/README.md"
+    );
+    rest.to_owned()
+}
+
+#[test]
+fn a_failover_passes_and_the_verdict_names_its_limits() {
+    let expected = "  \
+  checked   ElectionSafety, LeaderAppendOnly, LogMatching,
+            LeaderCompleteness, StateMachineSafety, NoLostWrite
+  reached   Commit, Write, Overwrite, Failover
+  bounds    servers 3, writes 1, reads 0, crashes 0
+  timeouts  at n1, then at n1 or n2, and no others
+  lacks     slow disks, heartbeats, Pre-Vote, snapshots, membership changes, transfers, liveness
+An unsafe edit can pass. To check a change, run `quorate ci --property end-to-end`.
+";
+    assert_eq!(pass("failover"), expected);
+}
+
+#[test]
+fn a_read_is_checked_and_answered() {
+    let verdict = pass("read");
+    assert!(verdict.contains(" NoStaleRead\n  reached   Commit, Read, Overwrite\n"), "{verdict}");
+}
+
+#[test]
+fn the_shipped_parameters_have_pre_vote() {
+    let verdict = pass("shipped");
+    assert!(verdict.contains("  lacks     slow disks, heartbeats, snapshots, "), "{verdict}");
+}
+
+#[test]
+fn every_model_has_the_count_in_the_readme() {
+    for (name, _) in table() {
+        pass(name);
+    }
+}
+
+#[test]
+fn a_search_that_misses_a_witness_is_no_pass() {
+    let (_, failover) = bounds::models()[0];
+    let judge = |timeouts| {
+        let model = model::Raft::new(bounds::Bounds { timeouts, ..failover });
+        verdict::judge("example", &model.checker().spawn_bfs().join())
+    };
+
+    assert!(judge(&[&[1]]).is_ok());
+    assert_eq!(judge(&[]).unwrap_err(), "VACUOUS example: no run reaches Commit\n");
+    // The second timeout may happen at no server.
+    assert_eq!(judge(&[&[1], &[]]).unwrap_err(), "VACUOUS example: no run reaches Overwrite\n");
+}
+
+#[test]
+fn bad_arguments_are_refused_with_the_models_of_the_readme() {
+    let models = Vec::from_iter(table().into_iter().map(|(name, _)| name)).join(", ");
+    let cases: [(&[&str], &str); 3] = [
+        (&[], "expected the name of one model"),
+        (&["failover", "read"], "expected the name of one model"),
+        (&["failure"], "\"failure\" is not a model"),
+    ];
+
+    for (arguments, problem) in cases {
+        let output = run(arguments);
+        assert_eq!(output.status.code(), Some(2), "{arguments:?}");
+        assert!(output.stdout.is_empty(), "{arguments:?}");
+        assert_eq!(
+            String::from_utf8(output.stderr).unwrap(),
+            format!("error: {problem}\nusage: cargo thin-model MODEL\nmodels: {models}\n")
+        );
+    }
+}
