@@ -20,6 +20,8 @@ mod page;
 mod ranges;
 mod reports;
 mod scenarios;
+#[cfg(feature = "servers")]
+mod server_files;
 mod settings;
 mod source;
 mod traces;

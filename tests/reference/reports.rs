@@ -92,6 +92,7 @@ fn simulate() {
     ]);
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn simulate_servers() {
     let sample = report(Path::new("."), "simulate-servers --seeds 1 --servers 1 --duration 1s", 0);
@@ -103,6 +104,7 @@ fn simulate_servers() {
         .assert_describes(&[sample, json!({ "violation": violation })]);
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn audit_and_log_lines() {
     let mut cluster = crate::SERVERS.prepare("audit", 1, &["--log-format", "json"]);
