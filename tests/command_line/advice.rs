@@ -48,9 +48,12 @@ fn an_unknown_word_leads_to_the_one_that_was_meant() {
         ("check --max-memory 1G", "check --memory-limit 1G"),
         ("check --max-trem 2", "check --max-term 2"),
         ("check --max-depth 10", "help check"),
+        #[cfg(feature = "servers")]
         ("server", "serve"),
+        #[cfg(feature = "servers")]
         ("member mov 2=127.0.0.1:7379", "member move 2=127.0.0.1:7379"),
         ("help histry", "help history"),
+        #[cfg(feature = "servers")]
         ("logs logs", "log logs"),
     ] {
         let run = session.run(typed);

@@ -16,6 +16,7 @@ fn as_saved(text: &str) -> Vec<u8> {
 }
 
 /// Starts a server that stops at once, in a subdirectory. `~` is the subdirectory `home`.
+#[cfg(feature = "servers")]
 fn serve(session: &Session, directory: &str, options: &str) -> Run {
     let directory = session.directory.join(directory);
     fs::create_dir_all(&directory).expect("created");
@@ -41,6 +42,12 @@ fn saved_files_give_the_same_result() {
     let report = session.run("coverage all.json").stdout;
     session.write("all.json", as_saved(&session.read("all.json")));
     assert!(!report.is_empty() && session.run("coverage all.json").stdout == report);
+}
+
+#[cfg(feature = "servers")]
+#[test]
+fn saved_files_of_a_server_give_the_same_result() {
+    let mut session = Session::new("saved_server_files");
 
     // A second run must hash the same password.
     session.run("certificates certs --cluster test 1=a");
@@ -56,6 +63,7 @@ fn saved_files_give_the_same_result() {
     assert_eq!(run.code, Some(0), "{}", run.stderr);
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn a_relative_path_in_the_settings_finds_its_log() {
     let session = Session::new("relative_paths");
@@ -80,6 +88,7 @@ fn a_relative_path_in_the_settings_finds_its_log() {
     assert!(exists("elsewhere/n1"));
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn a_tilde_is_the_home_directory_unless_it_holds_data() {
     let session = Session::new("tilde");
@@ -118,15 +127,20 @@ fn names_and_comments_stay_text() {
     let (data, missing) = (format!("{COMMANDS}.data"), format!("{COMMANDS}.missing"));
     let serve = ["serve", "--stop-on-eof", "--init", "--id=1", "--cluster=test", "--data", &data];
     let ports = ["--peer-listen=0", "--client-listen=0", "--segment-bytes=64K"];
-    let lines: [&[&str]; 7] = [
+    let of_checker: [&[&str]; 5] = [
         &["replay", COMMANDS],
         &["replay", "-v", COMMANDS],
         &["replay", "wrong.txt"],
         &["replay", &missing],
-        &["certificates", &missing, "--cluster=test", "1=a"],
         &["check", "--save", COMMANDS, "--threads=0"],
-        &[&serve[..], &ports].concat(),
     ];
+    let of_server: [&[&str]; 2] =
+        [&["certificates", &missing, "--cluster=test", "1=a"], &[&serve[..], &ports].concat()];
+
+    let mut lines = Vec::from(of_checker);
+    if cfg!(feature = "servers") {
+        lines.extend(of_server);
+    }
     for line in lines {
         let run = session.run_with(line);
         let text = run.stdout + &run.stderr;

@@ -43,7 +43,7 @@ fn checks_that_are_the_first_to_catch_a_mutation_run_before_all_others() {
     let read = |path: &Path| std::fs::read_to_string(path).expect("a text file");
     let record = read(&folder.join("caught_in_ci.txt"));
     let lines = record.lines().filter(|line| !line.starts_with('#'));
-    let (mut mutations, catching): (BTreeSet<&str>, BTreeSet<&str>) =
+    let (mut mutations, mut catching): (BTreeSet<&str>, BTreeSet<&str>) =
         lines.filter_map(|line| line.split_once(' ')).unzip();
     for entry in folder.read_dir().expect("a folder") {
         let patch = read(&entry.expect("an entry").path());
@@ -57,6 +57,9 @@ fn checks_that_are_the_first_to_catch_a_mutation_run_before_all_others() {
         assert!(mutations.remove(name) || !needs_line, "caught_in_ci.txt lacks {name}");
     }
     assert!(mutations.is_empty(), "no patches: {mutations:?}");
+    if !cfg!(feature = "servers") {
+        catching.remove("servers");
+    }
     let (session, mut command) = (Session::new("ci_order"), quorate());
     command.args(["ci", "--budget", "1e-9s"]).current_dir(&session.directory);
     let table = Run::of(&command.output().expect("the command was built")).stdout;

@@ -122,6 +122,7 @@ fn no_command_gives_a_verdict_in_a_clone_with_another_core() {
         "check small --servers 1 --continue",
         "show leader_elected --model small",
         "simulate --steps 10",
+        #[cfg(feature = "servers")]
         "simulate-servers --seeds 1 --duration 1s",
         "replay run.txt",
         "inductive --states 1",

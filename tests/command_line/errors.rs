@@ -57,7 +57,9 @@ fn a_missing_argument_is_described() {
         ("history", "FILE: history as EDN, as JSON, or as Jepsen's log; try quorate help history"),
         ("show", "GOAL: goal from "),
         ("completions", "SHELL: shell to generate the script for; try "),
+        #[cfg(feature = "servers")]
         ("certificates out --cluster test", "ID=HOST[,HOST]: servers, "),
+        #[cfg(feature = "servers")]
         ("member --at 6379", "command; try quorate help member"),
     ] {
         let run = session.run(line);

@@ -1,5 +1,10 @@
 //! End-to-end tests of the `quorate` command: its output, exit codes and files.
 
+#![cfg_attr(
+    not(feature = "servers"),
+    allow(unused, reason = "some helpers serve only the tests of servers")
+)]
+
 mod action;
 mod advice;
 mod as_brought;

@@ -114,6 +114,7 @@ fn no_further_process_of_a_search_gets_an_empty_pipe() {
     assert_eq!(run.code, Some(2));
 }
 
+#[cfg(feature = "servers")]
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs ulimit -v")]
 fn a_server_reads_its_settings_from_a_pipe() {

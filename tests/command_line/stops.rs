@@ -105,6 +105,7 @@ fn a_search_under_nohup_survives_hangups() {
 
 /// A server re-executes itself, so that all threads share freed memory. It does so only once, even
 /// if glibc removes the variable, and not if the executable is the loader.
+#[cfg(feature = "servers")]
 #[test]
 #[cfg_attr(not(all(target_os = "linux", target_env = "gnu")), ignore = "needs glibc")]
 fn servers_share_memory_between_threads() {

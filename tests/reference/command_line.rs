@@ -43,6 +43,7 @@ fn is_bound(row: &Row) -> bool {
     BOUNDS.iter().any(|bound| first_word(&name).strip_prefix("--") == Some(bound.flag))
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn all_subcommands_have_a_section_and_the_group_of_the_help() {
     let subcommands = Help::of("").subcommands();
@@ -52,6 +53,7 @@ fn all_subcommands_have_a_section_and_the_group_of_the_help() {
     assert_eq!(groups.collect::<Vec<_>>(), Help::of("").groups());
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn no_table_of_options_escapes_the_comparison() {
     let mut subcommands = Help::of("").subcommands();
@@ -59,6 +61,7 @@ fn no_table_of_options_escapes_the_comparison() {
     assert_eq!(subcommands, WITH_TABLE);
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn options_have_their_names_defaults_and_values() {
     for subcommand in WITH_TABLE.into_iter().chain(["serve"]) {
@@ -124,6 +127,7 @@ fn ranges_are_those_that_errors_name() {
     assert!(compared >= 40, "only {compared} ranges were found");
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn subcommands_of_member_have_their_arguments() {
     let usage = |subcommand: String| {

@@ -7,6 +7,7 @@ use std::fs;
 use std::path::Path;
 
 const PAGE: Page = Page(include_str!("../../src/guide/reference_formats.md"));
+pub(crate) const SERVER: Page = Page(include_str!("../../src/guide/server/reference_files.md"));
 
 // The layout that is specified beside its code.
 const SEARCH: Page = Page(include_str!("../../models/search/README.md"));

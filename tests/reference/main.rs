@@ -4,6 +4,11 @@
 //! That includes the tables beside the code to which a page links, such as `src/replica/wal/FORMAT.md`.
 //! The metrics are compared in `tests/server/cluster/observe.rs`, which parses OpenMetrics.
 
+#![cfg_attr(
+    not(feature = "servers"),
+    allow(unused, reason = "some helpers serve only the tests of servers")
+)]
+
 #[cfg(feature = "servers")]
 mod alerts;
 mod command_line;

@@ -33,6 +33,7 @@ fn assert_enforced(directory: &Path, option: &str, range: &Range) {
     }
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn ranges_in_the_help_are_those_of_the_parser() {
     let directory = HARNESS.directory("ranges_in_help");
@@ -120,6 +121,7 @@ member --at: 127.0.0.1:6379
 transfer --at: 127.0.0.1:6379
 ";
 
+#[cfg(feature = "servers")]
 #[test]
 fn the_help_shows_the_defaults_that_no_table_has() {
     let mut shown = Vec::new();

@@ -1,14 +1,12 @@
 //! The files and the peer protocol of the full server, compared with those of the binary.
 
 use crate::fields::Fields;
-use crate::formats::{assert_text_start, list, overview, read};
+use crate::formats::{SERVER, assert_text_start, list, overview, read};
 use crate::page::{Page, code};
 use crate::{HARNESS, SERVERS, assert_same, output};
 use quorate_kv::resp::Value;
 use quorate_peers::handshake;
 use std::collections::BTreeMap;
-
-const SERVER: Page = Page(include_str!("../../src/guide/server/reference_files.md"));
 
 // The layouts that are specified beside their code.
 const WAL: Page = Page(include_str!("../../src/replica/wal/FORMAT.md"));

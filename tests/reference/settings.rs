@@ -37,6 +37,7 @@ fn file_with_every_key() -> String {
     file
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn the_tables_have_every_key() {
     let directory = HARNESS.directory("keys");
@@ -51,6 +52,7 @@ fn the_tables_have_every_key() {
     assert_same("settings", options, keys.split(", "));
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn a_server_accepts_the_file_with_every_key() {
     let directory = HARNESS.directory("configuration");
@@ -65,6 +67,7 @@ fn a_server_accepts_the_file_with_every_key() {
     assert!(error.contains("data/n1") && error.contains("--init"), "{error}");
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn the_file_shows_the_defaults() {
     let part = PAGE.blocks("toml")[0].split_once("# The rest are the defaults.");
@@ -94,6 +97,7 @@ fn variables_are_those_that_the_source_reads() {
     assert_same("tunables", documented, literals.map(|rest| format!("glibc.{rest}")));
 }
 
+#[cfg(feature = "servers")]
 #[test]
 fn the_commands_that_execute_themselves_again_are_listed() {
     let mut commands = Help::of("").subcommands();
