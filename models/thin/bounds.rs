@@ -25,8 +25,8 @@ pub(crate) fn models() -> [(&'static str, Bounds); 9] {
     let shipped = Parameters::default();
     let commit_notice = CommitNotice::Piggybacked;
     let base = Bounds {
-        // If the core treats all ids alike, these stand for any two timeouts, in a fifth of the
-        // states. An edit can break that symmetry, so `elections` does not rely on it.
+        // If the core treats all ids alike, this list stands for any two timeouts, in a fifth of
+        // the states. An edit can break that symmetry, so `elections` does not rely on it.
         timeouts: &[&[1], &[1, 2]],
         writes: 0,
         reads: 0,

@@ -5,10 +5,12 @@ use super::model::{Action, Cluster, Raft};
 use super::server::{Event, SERVERS};
 use quorate_core::Role;
 use stateright::{Checker, Expectation, Model, Path, Property};
+use std::collections::BTreeSet;
 
 /// Returns the verdict of a search that has ended. Only a pass is `Ok`.
 pub(crate) fn judge(name: &str, search: &impl Checker<Raft>) -> Result<String, String> {
     let model = search.model();
+    refuse_unclear(&model.properties())?;
     let (invariants, witnesses): (Vec<_>, Vec<_>) =
         model.properties().into_iter().partition(|p| p.expectation == Expectation::Always);
 
@@ -36,6 +38,22 @@ pub(crate) fn judge(name: &str, search: &impl Checker<Raft>) -> Result<String, S
     Ok(text + &describe_limits(model.bounds))
 }
 
+/// Refuses the properties whose results would be misread.
+pub(crate) fn refuse_unclear(properties: &[Property<Raft>]) -> Result<(), String> {
+    let mut names = BTreeSet::new();
+    for Property { name, expectation, .. } in properties {
+        // No message has to arrive, so nothing has to happen eventually.
+        if *expectation == Expectation::Eventually {
+            return Err(format!("REFUSED: {name} needs fairness; use `always` or `sometimes`\n"));
+        }
+        // stateright keeps one result for each name.
+        if !names.insert(name) {
+            return Err(format!("REFUSED: two properties are named {name}; rename one\n"));
+        }
+    }
+    Ok(())
+}
+
 fn names(properties: &[Property<Raft>]) -> String {
     Vec::from_iter(properties.iter().map(|property| property.name)).join(", ")
 }
@@ -54,7 +72,7 @@ fn describe_limits(bounds: Bounds) -> String {
     text += if heartbeats { "" } else { "heartbeats, " };
     text += if parameters.pre_vote { "" } else { "Pre-Vote, " };
     text += "snapshots, membership changes, transfers, liveness\n";
-    text + "An unsafe edit can pass. To check a change, run `quorate ci --property end-to-end`.\n"
+    text + "An unsafe edit can pass. To check a change, see \"Check every change\" in README.md.\n"
 }
 
 /// Lists each event with its server afterwards. A log is shown as the terms of its entries.

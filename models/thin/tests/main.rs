@@ -18,7 +18,7 @@ mod server;
 #[path = "../verdict.rs"]
 mod verdict;
 
-use stateright::{Checker, Model};
+use stateright::{Checker, Model, Property};
 use std::process::{Command, Output};
 use std::time::Instant;
 
@@ -71,7 +71,7 @@ fn a_failover_passes_and_the_verdict_names_its_limits() {
   bounds    servers 3, writes 1, reads 0, crashes 0
   timeouts  at n1, then at n1 or n2, and no others
   lacks     slow disks, heartbeats, Pre-Vote, snapshots, membership changes, transfers, liveness
-An unsafe edit can pass. To check a change, run `quorate ci --property end-to-end`.
+An unsafe edit can pass. To check a change, see \"Check every change\" in README.md.
 ";
     assert_eq!(pass("failover"), expected);
 }
@@ -107,6 +107,23 @@ fn a_search_that_misses_a_witness_is_no_pass() {
     assert_eq!(judge(&[]).unwrap_err(), "VACUOUS example: no run reaches Commit\n");
     // The second timeout may happen at no server.
     assert_eq!(judge(&[&[1], &[]]).unwrap_err(), "VACUOUS example: no run reaches Overwrite\n");
+}
+
+#[test]
+fn liveness_and_a_repeated_name_are_refused() {
+    let with = |added| {
+        let mut properties = model::Raft::new(bounds::models()[0].1).properties();
+        properties.push(added);
+        verdict::refuse_unclear(&properties)
+    };
+
+    assert_eq!(with(Property::sometimes("New", |_, _| false)), Ok(()));
+    assert!(
+        with(Property::sometimes("Commit", |_, _| false)).unwrap_err().contains("named Commit")
+    );
+    assert!(
+        with(Property::eventually("New", |_, _| false)).unwrap_err().contains("needs fairness")
+    );
 }
 
 #[test]
