@@ -3,6 +3,8 @@
 //! The measure is the number of parts that are read from values. Unlike the operations that the
 //! limit counts, it includes all entries that a comparison reads.
 
+#![allow(clippy::disallowed_types, reason = "only tests count, each on its own thread")]
+
 use crate::{Module, View};
 use quorate_cluster::{Cluster, Committed, Entry, NetworkKind, Setup};
 use quorate_core::{Parameters, Payload, Term};

@@ -28,6 +28,9 @@ use words::Phrase;
 /// The number of entries at the end of a log that are shown.
 const ENTRIES: u64 = 16;
 
+/// The fields of a server in a frame.
+type Fields = Map<String, Value>;
+
 /// Returns the frames. The last step caused the violation, if there is one.
 pub(crate) fn frames(
     recent: &Recent,
@@ -92,7 +95,7 @@ struct Painter<'a> {
     /// The long values, by their abridged form.
     long_values: BTreeMap<&'a str, &'a LongValue>,
     /// Each server as the frames so far show it, and its fields in them.
-    shown: Vec<Option<(Rc<View>, Map<String, Value>)>>,
+    shown: Vec<Option<(Rc<View>, Fields)>>,
     /// The contents of the entries that the frames show.
     values: Vec<Value>,
     /// These entries as the frames have them.

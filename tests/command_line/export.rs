@@ -119,7 +119,7 @@ fn a_lasso_has_the_index_at_which_its_loop_begins() {
     }
 
     // In ITF, a loop ends in the last state. So a run that leaves its loop has none.
-    session.write("run.txt", &script.replace("\nrepeat\n", "\nrepeat\nheal\n"));
+    session.write("run.txt", script.replace("\nrepeat\n", "\nrepeat\nheal\n"));
     assert_eq!(session.run("replay run.txt --itf run.json").code, Some(1));
     assert_eq!(trace(&session).get("loop"), None);
 }

@@ -1,8 +1,8 @@
 //! The binary under test, and options for its servers.
 
 use quorate_server_support::ClusterHarness;
+pub(crate) use quorate_server_support::{LONG_REQUESTS, ONE_LEADER};
 use quorate_support::Harness;
-pub(crate) use quorate_support::{LONG_REQUESTS, ONE_LEADER};
 
 pub(crate) const HARNESS: ClusterHarness = ClusterHarness::new(Harness::new(
     env!("CARGO_BIN_EXE_quorate"),

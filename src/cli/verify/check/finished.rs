@@ -37,13 +37,13 @@ pub(crate) struct Finished<'a> {
 
 impl Finished<'_> {
     /// Returns the bounds that were checked.
-    pub(crate) const fn bounds(&self) -> Bounds {
+    pub(crate) const fn checked_bounds(&self) -> Bounds {
         self.resolved.checked_bounds
     }
 
     /// Returns the kinds of actions that the bounds allow.
     pub(crate) fn possible_actions(&self) -> impl Iterator<Item = ActionKind> {
-        let bounds = self.bounds();
+        let bounds = self.checked_bounds();
         ActionKind::all().filter(move |kind| is_possible(&bounds, *kind))
     }
 

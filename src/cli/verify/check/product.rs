@@ -30,8 +30,11 @@ impl Finished<'_> {
         if let Verdict::CountChanged(_) = verdict {
             out.push_str(&search::meaning_of_changed_count());
         }
-        let subject =
-            search::subject(self.resolved.model.name, &self.arguments.changes(), &self.bounds());
+        let subject = search::subject(
+            self.resolved.model.name,
+            &self.arguments.changes(),
+            &self.checked_bounds(),
+        );
         out.push_str(&line("model", &subject));
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&self.assumptions(WIDTH));
@@ -46,7 +49,7 @@ impl Finished<'_> {
         out.push_str(&line("took", &format!("{}{used}; product search", seconds(report.elapsed))));
         out.push_str(&self.process_limit());
         if self.arguments.verbose {
-            out.push_str(&line("bounds", &self.bounds().in_words()));
+            out.push_str(&line("bounds", &self.checked_bounds().in_words()));
             out.push_str(&line("members", &grouped(product.counts.members)));
         }
         out.push_str(&search::next(&self.after_product(product)));
@@ -123,7 +126,7 @@ impl Finished<'_> {
         };
         line("groups", &format!("{groups}; {reach}"))
             + &line("goals", &goals)
-            + &line("not seen", &excluded_by(&self.bounds()).join(", "))
+            + &line("not seen", &excluded_by(&self.checked_bounds()).join(", "))
     }
 
     /// Returns the row about the suspicion of a product search, if there is one.

@@ -54,7 +54,7 @@ impl Finished<'_> {
         if let Verdict::CountChanged(_) = self.outcome.report.verdict {
             out.push_str(&meaning_of_changed_count());
         }
-        let bounds = self.bounds();
+        let bounds = self.checked_bounds();
         out.push_str(&line(
             "model",
             &subject(self.resolved.model.name, &self.arguments.changes(), &bounds),
@@ -107,7 +107,7 @@ impl Finished<'_> {
                 let text =
                     if self.arguments.has_ordered_timers() { text + IF_ORDERED } else { text };
                 let text = match self.outcome.calm {
-                    Some(_) => text + &liveness::assumed(&self.bounds()),
+                    Some(_) => text + &liveness::assumed(&self.checked_bounds()),
                     None => text,
                 };
                 match self.warnings().as_slice() {
@@ -189,7 +189,8 @@ impl Finished<'_> {
 
     /// Names the well-known situations about which a complete search says nothing.
     fn not_seen(&self) -> String {
-        let situations = unseen_situations(&self.outcome.report, &self.bounds(), self.custom);
+        let situations =
+            unseen_situations(&self.outcome.report, &self.checked_bounds(), self.custom);
         match self.outcome.report.verdict {
             Verdict::Exhausted | Verdict::CountChanged(_) if !situations.is_empty() => {
                 line("not seen", &situations.join(", "))
@@ -211,7 +212,7 @@ impl Finished<'_> {
     }
 
     fn syncs_at_once(&self) -> bool {
-        self.bounds().sync == SyncGranularity::Immediate
+        self.checked_bounds().sync == SyncGranularity::Immediate
     }
 
     /// Returns the possible kinds of actions, each with the number of its steps. An immediate sync
@@ -322,8 +323,8 @@ impl Finished<'_> {
     fn details(&self) -> String {
         let report = &self.outcome.report;
         let is_whole = !matches!(report.verdict, Verdict::Incomplete(_));
-        let mut out = line("bounds", &self.bounds().in_words());
-        let mode = match (self.resolved.mode, self.bounds().why_plain()) {
+        let mut out = line("bounds", &self.checked_bounds().in_words());
+        let mode = match (self.resolved.mode, self.checked_bounds().why_plain()) {
             (Mode::Plain, Some(why)) => format!("plain mode, because {why}"),
             (mode, _) => format!("{} mode", mode.name()),
         };
@@ -372,7 +373,7 @@ impl Finished<'_> {
     fn violation(&self, found: &Counterexample) -> String {
         let length = count(found.steps.len(), "step");
         let kind = if found.is_shortest {
-            format!("; no run is shorter{}", uncounted_steps(&self.bounds()))
+            format!("; no run is shorter{}", uncounted_steps(&self.checked_bounds()))
         } else {
             "; shorter runs may exist".to_owned()
         };
@@ -394,13 +395,13 @@ impl Finished<'_> {
             &found.script,
         ));
         if let Some(shape) = shape {
-            out.push_str(&line("run", &(shape + &liveness::assumed(&self.bounds()))));
+            out.push_str(&line("run", &(shape + &liveness::assumed(&self.checked_bounds()))));
             out.push_str(&liveness::rows(&self.outcome, WIDTH));
         }
         out.extend(self.verdicts.iter().map(|verdict| verdict.rows(WIDTH)));
         out.push_str(&invariants::left_out(self.custom));
         out.extend(self.end_to_end.iter().map(|verdict| end_to_end::line(&verdict.text())));
-        let bounds = self.bounds();
+        let bounds = self.checked_bounds();
         out.push_str(&line(
             "model",
             &subject(self.resolved.model.name, &self.arguments.changes(), &bounds),
@@ -493,7 +494,7 @@ impl Finished<'_> {
         // Each leader needs an election, a term, and an entry for its no-op. One command still
         // fits between the no-ops.
         const LEADERS: u64 = 2;
-        let bounds = self.bounds();
+        let bounds = self.checked_bounds();
         let raised = Bounds {
             elections: bounds.elections.max(LEADERS),
             max_term: bounds.max_term.max(LEADERS),
@@ -517,7 +518,7 @@ impl Finished<'_> {
     /// Returns the same command with one more crash, if the user has chosen the bounds, and the
     /// same search can take it.
     fn with_another_crash(&self) -> Option<CommandLine> {
-        let bounds = self.bounds();
+        let bounds = self.checked_bounds();
         if self.arguments.changes().is_empty() || bounds.crashes == ANY {
             return None;
         }

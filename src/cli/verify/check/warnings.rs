@@ -45,7 +45,7 @@ impl Finished<'_> {
         let subject = self.missing_subject()?;
         if subject == Subject::LEADER {
             // The property may need the other options, such as `--refinement yes`.
-            return (self.bounds().elections == 0)
+            return (self.checked_bounds().elections == 0)
                 .then(|| self.line.with("--elections", "1").to_string());
         }
         let property = self.arguments.property?;
@@ -62,7 +62,7 @@ fn smallest_model_with(subject: Subject) -> Option<&'static str> {
 impl Finished<'_> {
     /// Returns why no run can use up the bound with this flag, if that is certain.
     fn why_unusable(&self, flag: &str) -> Option<String> {
-        let bounds = &self.bounds();
+        let bounds = &self.checked_bounds();
         let report = &self.outcome.report;
         let terms = most_terms(bounds, self.term_step());
         // The log of each leader also has its no-op.
@@ -110,7 +110,7 @@ impl Finished<'_> {
         let term_step = self.term_step();
         match self.outcome.terms {
             Some(seen) => seen.greatest,
-            None => most_terms(&self.bounds(), term_step).saturating_mul(term_step),
+            None => most_terms(&self.checked_bounds(), term_step).saturating_mul(term_step),
         }
     }
 
