@@ -73,9 +73,12 @@ fn run_tests(wrapper: &[&str], tests: Vec<Test<'_>>) -> Vec<String> {
     println!("== coverage: {} tests", tests.len());
     let results = jobs::side_by_side(tests, jobs::AT_ONCE, |test| {
         let finished = test.run_under(wrapper);
+        if finished.tally.failed == 0 {
+            return None;
+        }
         let (program, name) = finished.test.id();
         print!("{program}: {}", finished.shown());
-        (finished.tally.failed > 0).then(|| format!("{program} {name}"))
+        Some(format!("{program} {name}"))
     });
     results.into_iter().flatten().collect()
 }
