@@ -14,7 +14,8 @@ use std::path::Path;
 
 /// Returns a message as its receiver decodes it.
 fn transmitted(envelope: &Envelope<u64>) -> Envelope<u64> {
-    let (mut bytes, mut frames) = (Vec::new(), net::frame::Decoder::new(1 << 20));
+    let mut bytes = Vec::new();
+    let mut frames = net::frame::Decoder::new(1 << 20);
     message::encode(&mut bytes, 1 << 20, envelope).expect("encoded");
     frames.feed(&bytes);
     match message::decode(frames.next_frame().expect("intact").expect("whole")) {

@@ -226,7 +226,7 @@ impl Recent {
 
     /// Returns the steps of the page in their order. If `is_violated`, the last one is a violation.
     pub(super) fn chosen(&self, is_violated: bool) -> Vec<&Moment> {
-        let violation = self.last.back().filter(|_| is_violated);
+        let violation = if is_violated { self.last.back() } else { None };
         let lead_up =
             violation.map(|moment| &self.lead_ups[place_of(moment.change.after.server.id)]);
 

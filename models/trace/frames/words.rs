@@ -74,7 +74,7 @@ impl Painter<'_> {
         let is_new_term = term != before.memory.term;
         let is_new_role = is_new_term || after.role != before.role;
         let is_new_vote = is_new_term || after.memory.vote != before.memory.vote;
-        let vote = after.memory.vote.filter(|_| is_new_vote);
+        let vote = if is_new_vote { after.memory.vote } else { None };
         let vote = vote.map(|candidate| format!("votes for {}", self.name(candidate)));
 
         let event = match (before.role, after.role, vote) {
@@ -148,7 +148,8 @@ impl Painter<'_> {
     }
 
     fn sync(&self, before: &Server, after: &Server) -> Phrase {
-        let (old, new) = (before.disk, after.disk);
+        let old = before.disk;
+        let new = after.disk;
         let mut stored = Vec::new();
         if new.term != old.term {
             stored.push(format!("term {}", new.term));

@@ -29,7 +29,7 @@ pub(crate) fn select_others() -> Vec<String> {
 #[test]
 fn the_other_packages_need_neither_the_server_nor_c_code() {
     let mut tree = std::process::Command::new("cargo");
-    tree.args(["tree", "--locked", "--offline", "--prefix=none"]).args(select_others());
+    tree.args(["tree", "--locked", "--prefix=none"]).args(select_others());
     let tree = crate::commands::output(&mut tree).unwrap();
     let needs = |package: &str| tree.lines().any(|line| line.split(' ').next() == Some(package));
 

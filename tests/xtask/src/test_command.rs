@@ -204,7 +204,8 @@ pub(crate) fn install(arguments: &[String]) -> u8 {
 
 /// Selects steps from all tiers, unless an option selects a tier.
 fn to_install(arguments: &[String]) -> Result<Selection, String> {
-    if arguments.iter().any(|word| word.starts_with('-')) {
+    let tiers = [WITHOUT_SERVER_OPTION, CI_OPTION, ALL_OPTION];
+    if arguments.iter().any(|word| tiers.contains(&word.as_str())) {
         return Selection::parse(arguments);
     }
     Selection::parse(&[arguments, &[ALL_OPTION.into()]].concat())

@@ -62,7 +62,9 @@ impl CheckArguments {
             Some(Engine::Product) => Some("the product search"),
             _ => None,
         };
-        if let Some(search) = without_checkpoints.filter(|_| self.checkpoint.is_some()) {
+        if self.checkpoint.is_some()
+            && let Some(search) = without_checkpoints
+        {
             let subject = &format!("--checkpoint: {search} saves none");
             let resumable = if self.checkpoint.as_deref().is_some_and(has_checkpoint) {
                 on_disk
