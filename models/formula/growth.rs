@@ -24,6 +24,10 @@ const FORMULAS: &str = r"
         IsPrefix(Start(committed, n), log[i])
     InSet == \A a, b \in Logs : \A n \in DOMAIN a :
         n \in DOMAIN b /\ a[n].term = b[n].term => Start(a, n) = Start(b, n)
+    EachEqual == \A i, j \in Server : \A n \in DOMAIN log[i] \cap DOMAIN log[j] :
+        log[i][n].term = log[j][n].term => \A m \in 1..n : log[i][m] = log[j][m]
+    NoneUnequal == \A n \in DOMAIN committed : \A i \in Server :
+        ~\E m \in 1..(n - 1) : log[i][m] # committed[m]
 ";
 
 thread_local! {
@@ -51,7 +55,7 @@ fn cluster(length: usize) -> Cluster {
 #[test]
 fn ten_times_the_entries_take_ten_times_the_work() {
     let module = Module::parse(FORMULAS).expect("valid");
-    assert_eq!(module.properties().len(), 5);
+    assert_eq!(module.properties().len(), 7);
     for formula in module.properties() {
         let [short, long] = [100, 1000].map(|length| {
             PARTS_READ.set(0);

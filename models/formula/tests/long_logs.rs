@@ -186,6 +186,21 @@ fn a_violation_has_the_first_naive_counterexample() {
 }
 
 #[test]
+fn a_comparison_of_each_entry_agrees_with_that_of_the_prefixes() {
+    for cluster in (0..60).map(cluster) {
+        for [left, right] in PAIRS {
+            let left = if left == "committed" { left.to_owned() } else { format!("{left}[i]") };
+            let text = format!(
+                r"P == \A i, j \in Server : \A n \in DOMAIN {left} \cap DOMAIN {right}[j] :
+                    (\A m \in 1..n : {left}[m] = {right}[j][m])
+                    <=> SubSeq({left}, 1, n) = SubSeq({right}[j], 1, n)"
+            );
+            assert!(evaluate(&text, &cluster).expect("a value").holds, "{text}\n{cluster:?}");
+        }
+    }
+}
+
+#[test]
 fn random_invariants_have_the_naive_value_or_error() {
     let states: Vec<_> = (0..20).map(cluster).map(|state| (variables(&state), state)).collect();
     for seed in 0..1000 {

@@ -3,6 +3,7 @@
 mod generator;
 mod limits;
 mod long_logs;
+mod long_ranges;
 mod meaning;
 mod naive;
 mod random;
