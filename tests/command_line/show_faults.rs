@@ -64,6 +64,73 @@ fn a_server_that_is_down_takes_no_step() {
 }
 
 #[test]
+fn the_scenario_itself_must_keep_its_faults() {
+    let session = &mut Session::new("show_kept");
+    let cases = [
+        ("calm down={n1}\npropose n1 r1\nsettle\n", "line 6: propose n1 r1: n1 is down"),
+        ("propose n1 r1\ncalm down={n1}\nsettle\n", "line 7: sync n1 1: n1 is down"),
+        ("propose n1 r1\ncalm hung={n1}\nsettle\n", "line 7: sync n1 1: the disk of n1 hangs"),
+        ("propose n1 r1\ncalm down={n1}\ncrash n1 keep=1\n", "keep=1: n1 is down"),
+        ("propose n1 r1\ncalm hung={n1}\ncrash n1 keep=1\n", "keep=1: the disk of n1 hangs"),
+    ];
+    for (lines, reason) in cases {
+        let run = ask(session, lines, "", COMMITS);
+        must_exit(&run, 65, reason);
+        must_exit(&run, 65, "`settle {n2,n3}`");
+        must_exit(&session.run_with(&["replay", "start.txt"]), 0, "HOLDS");
+    }
+
+    // Both remedies work.
+    must_exit(&ask(session, "propose n1 r1\nsettle\ncalm down={n3}\n", "", COMMITS), 0, "REACHED");
+    let without_n1 = "propose n1 r1\ncalm down={n1}\nsettle {n2,n3}\n";
+    must_exit(&ask(session, without_n1, "", COMMITS), 1, "UNREACHABLE");
+
+    // A server with a hung disk still acts, and a saved run can be continued.
+    let hung = "calm hung={n3}\npropose n1 r1\ndeliver all n1>n3\nsettle {n1,n2}\n";
+    let commits_more = r"\E i \in Server : commitIndex[i] = 3";
+    must_exit(&ask(session, hung, "--save first.txt", commits_more), 0, "REACHED");
+    let again = session.run_with(&["show", "--from", "first.txt", "--until", commits_more]);
+    must_exit(&again, 0, "at the end of first.txt");
+}
+
+#[test]
+fn the_report_says_which_messages_a_calm_schedule_loses() {
+    let session = &mut Session::new("show_lost");
+    let in_flight = "propose n1 r1\nsync n1 1\ncalm\n";
+    must_exit(&ask(session, in_flight, "", COMMITS), 1, "its messages in flight are lost");
+
+    // The acknowledgements are not sent yet. A search within bounds delivers them.
+    let unsynced = "propose n1 r1\ndeliver all n1>n2\ndeliver all n1>n3\ncalm\n";
+    must_exit(&ask(session, unsynced, "", COMMITS), 1, "its pending writes finish first");
+    must_exit(&ask(session, unsynced, ONE_COMMAND, COMMITS), 0, "REACHED");
+}
+
+#[test]
+fn the_report_says_where_the_scenario_and_the_model_disagree() {
+    let session = &mut Session::new("show_disagreeing");
+    let unsent = "propose n1 r1\ndrop all n1>n2\ndrop all n1>n3\n";
+    let is_lost = r"\A i \in Server : Len(log[i]) = 1";
+    let options = "--model five --elections 0 --crashes 1";
+    must_exit(&ask(session, unsent, options, is_lost), 1, "pending writes finish first");
+    let remedy = format!("{options} --sync whole-queue");
+    must_exit(&ask(session, unsent, &remedy, is_lost), 0, "REACHED");
+
+    let asks = r"\E m \in sent : m.mtype = PreVoteRequest";
+    let words = ["show", "--from", "start.txt", "--model", "pre-vote", "--until", asks];
+    must_exit(&ask(session, "", "--model pre-vote --elections 1", asks), 1, "use no Pre-Vote");
+    let with_pre_vote = SETTLED.replace("faulty", "faulty pre_vote=yes");
+    session.write("start.txt", format!("{with_pre_vote}end\n"));
+    must_exit(&session.run_with(&words), 0, "REACHED");
+}
+
+#[test]
+fn a_majority_that_is_down_is_asked_about_with_cuts() {
+    let session = &mut Session::new("show_majority");
+    must_exit(&ask(session, "calm down={n2,n3}\n", ONE_COMMAND, COMMITS), 65, "delete `calm`");
+    must_exit(&ask(session, ISOLATE_N1, ONE_COMMAND, COMMITS), 1, "UNREACHABLE");
+}
+
+#[test]
 fn bounds_count_from_the_end_of_the_scenario() {
     let session = &mut Session::new("show_counts");
     let lines = "propose n1 r1\nsettle\nelect n2 {n3}\nsettle\ncut n3>n1\ncut n3>n2\n";

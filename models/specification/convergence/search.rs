@@ -21,6 +21,10 @@ use std::thread;
 /// with five servers.
 const MAX_ORDERS: usize = 1 << 18;
 
+/// The error of a replay whose `calm` promises no progress.
+const NO_QUORUM: &str = "no healthy quorum is connected at `calm`; remove a fault or a cut; to ask \
+    `show` about such a cluster, delete `calm`, and cut all links of the servers that are down";
+
 /// The reason why a replay has no verdict if its search reaches a limit.
 const UNFINISHED: &str = "INCOMPLETE: too many calm schedules for a replay; remove \
     `order=any`, add a server to `down`, or use `quorate check`";
@@ -129,9 +133,7 @@ impl CalmLine {
         let calls = AtomicU64::new(0);
         let must_stop = &|_| calls.fetch_add(1, Relaxed) > 4_000;
         match self.search(setup, cluster, claim, is_pending, must_stop) {
-            Ok(Convergence { networks: 0, .. }) => {
-                Err("no healthy quorum is connected at `calm`; remove a fault or a cut".into())
-            }
+            Ok(Convergence { networks: 0, .. }) => Err(NO_QUORUM.into()),
             Ok(_) => Ok(None),
             Err(Failure::Violated(lasso)) => Ok(Some(lasso.violation)),
             Err(Failure::Contradicted(_)) => Err(READS_IDS.into()),

@@ -70,7 +70,9 @@ pub(crate) fn can_start(server: &Server, setup: &Setup) -> Result<(), String> {
             // A leader also keeps the progress of a removed server.
             let mut peers = state.configuration().members().iter().filter(|server| *server != id);
             let has_all = is_ordered && peers.all(|peer| followers.contains(&peer));
-            ensure(has_all, "a leader has the progress of each other member, in order")
+            let rule = "a leader has the progress of each other member, in order, such as \
+                        n2(next=1 probing)";
+            ensure(has_all, rule)
         }
     }
 }

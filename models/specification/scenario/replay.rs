@@ -16,7 +16,7 @@ use crate::convergence::CONVERGENCE;
 use crate::recovery::Possibility;
 use crate::transition::Violation;
 use quorate_cluster::notation::Notation;
-use quorate_cluster::{Action, Cluster, Envelope};
+use quorate_cluster::{Action, Cluster, Envelope, NetworkKind};
 use quorate_core::{Parameters, Role, ServerId, ServerSet, Term};
 
 /// One action of a run.
@@ -350,7 +350,12 @@ impl Run {
                 return Ok(());
             }
         }
-        Err(format!("not settled after {SETTLE_LIMIT} actions"))
+
+        let mut reason = format!("not settled after {SETTLE_LIMIT} actions");
+        if self.checked.setup.network == NetworkKind::Facts {
+            reason += "; with network=facts, a delivered message stays; use network=faulty";
+        }
+        Err(reason)
     }
 }
 

@@ -198,11 +198,11 @@ fn impossible_initial_servers_are_refused() {
         ("n1 candidate term=1 log=[]", "a candidate votes for itself"),
         (
             "n1 leader term=1 vote=n1 log=[1:noop] first=1",
-            "a leader has the progress of each other member, in order",
+            "a leader has the progress of each other member, in order, such as n2(next=1 probing)",
         ),
         (
             "n1 leader term=1 vote=n1 log=[1:noop] first=1 n1(next=2) n2(next=2) n3(next=2)",
-            "a leader has the progress of each other member, in order",
+            "a leader has the progress of each other member, in order, such as n2(next=1 probing)",
         ),
         (
             "n1 leader term=1 vote=n1 log=[1:noop] first=1 reign=2 n2(next=2) n3(next=2)",
@@ -228,6 +228,14 @@ fn impossible_initial_servers_are_refused() {
 }
 
 #[test]
+fn settle_says_why_a_network_of_facts_never_comes_to_rest() {
+    let text = "scenario version=1\nsetting servers=3 network=facts\nelect n1 {n2}\nsettle\nend\n";
+    let error = replay(&Scenario::parse(text).unwrap()).unwrap_err();
+    assert!(error.reason.ends_with("use network=faulty"), "{error}");
+    assert!(replay(&Scenario::parse(&text.replace("facts", "faulty")).unwrap()).is_ok());
+}
+
+#[test]
 fn initial_leader_follows_its_configuration() {
     let with = |log: &str, peers: &str| {
         let leader = format!("n1 leader term=1 vote=n1 log={log} first=1 {peers}");
@@ -235,6 +243,7 @@ fn initial_leader_follows_its_configuration() {
         Scenario::parse(&format!("scenario version=1\n{setting}\n{leader}\nend\n"))
     };
     assert!(with("[1:noop]", "n2(next=2)").is_ok());
+    assert!(with("[1:noop]", "n2(next=1 probing)").is_ok());
     // It also sends entries to a server that it has removed.
     assert!(with("[1:noop]", "n2(next=2) n4(next=2)").is_ok());
     assert!(with("[1:noop,1:{n1,n2}+{n3}]", "n2(next=2)").is_err());

@@ -117,6 +117,7 @@ fn end_of(scenario: &Scenario, name: &str) -> Result<Cluster, String> {
         return Err(format!("no action can follow `expect violated {property}`; delete that line"));
     }
 
+    scenario.must_keep_faults(&run).map_err(|error| error.to_string())?;
     must_have_had_elections(CheckedCluster::begin(scenario).cluster())?;
     Ok(run.end)
 }
