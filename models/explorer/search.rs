@@ -3,14 +3,14 @@
 //! Several threads search with different strategies. They report their progress here, and stop when
 //! the search is over. **Faults last:** no strategy heals a cut, or starts a server that is down.
 
-use crate::faults::{Faults, crash_servers};
 use crate::obstacle::obstacle;
 use crate::target::Target;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, Cluster, NetworkKind, Setup, with_duplicates};
 use quorate_core::ServerSet;
 use quorate_specification::{
-    CheckedCluster, Scenario, Transition, abridged_frames, guarded, reachability,
+    CheckedCluster, LastingFaults, Scenario, Transition, abridged_frames, crash_servers, guarded,
+    reachability,
 };
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -25,7 +25,7 @@ pub struct Search {
     setup: Setup,
     start: Cluster,
     target: Target,
-    faults: Faults,
+    faults: LastingFaults,
     /// The crashes that lead from the end of the scenario to `start`.
     crashes: Vec<Action>,
     /// The reason why the search is over before it begins.
@@ -76,7 +76,7 @@ impl Search {
         let down = stopped.iter().chain(calm.down.iter()).collect();
         let crashes = crash_servers(&mut start, &setup.parameters, down);
         Ok(Search {
-            faults: Faults { down, hung: calm.hung },
+            faults: LastingFaults { down, hung: calm.hung },
             crashes,
             obstacle: obstacle(goal, &setup, &start, down),
             is_at_start: is_at_start && down.is_empty(),
@@ -90,7 +90,7 @@ impl Search {
             setup,
             start,
             target,
-            faults: Faults::default(),
+            faults: LastingFaults::default(),
             crashes: Vec::new(),
             obstacle: None,
             is_at_start: false,

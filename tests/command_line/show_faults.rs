@@ -82,6 +82,8 @@ fn the_scenario_itself_must_keep_its_faults() {
 
     // Both remedies work.
     must_exit(&ask(session, "propose n1 r1\nsettle\ncalm down={n3}\n", "", COMMITS), 0, "REACHED");
+    let moved_up = "propose n1 r1\nsettle\ncalm down={n1}\n";
+    must_exit(&ask(session, moved_up, "", "Len(committed) = 2"), 0, "at the end of start.txt");
     let without_n1 = "propose n1 r1\ncalm down={n1}\nsettle {n2,n3}\n";
     must_exit(&ask(session, without_n1, "", COMMITS), 1, "UNREACHABLE");
 

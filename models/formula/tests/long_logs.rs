@@ -49,7 +49,7 @@ fn cluster(seed: u64) -> Cluster {
     cluster
 }
 
-fn evaluate(text: &str, cluster: &Cluster) -> Result<Evaluation, String> {
+pub(crate) fn evaluate(text: &str, cluster: &Cluster) -> Result<Evaluation, String> {
     let module = Module::parse(text).unwrap_or_else(|error| panic!("{text}\n{error}"));
     module.properties()[0].check_state(&View::of(cluster)).map_err(|error| error.message)
 }

@@ -1,14 +1,13 @@
 //! Tests that a quantifier over many integers has its plain value, whatever was evaluated before.
 
+use crate::long_logs;
 use crate::runs::setup;
 use fastrand::Rng;
 use quorate_cluster::Cluster;
-use quorate_formula::{Evaluation, Module, View};
+use quorate_formula::Evaluation;
 
 fn evaluate(text: &str) -> Result<Evaluation, String> {
-    let module = Module::parse(text).unwrap_or_else(|error| panic!("{text}\n{error}"));
-    let cluster = Cluster::new(&setup());
-    module.properties()[0].check_state(&View::of(&cluster)).map_err(|error| error.message)
+    long_logs::evaluate(text, &Cluster::new(&setup()))
 }
 
 #[track_caller]

@@ -9,7 +9,7 @@ pub(crate) mod checked_cluster;
 pub(crate) mod describe;
 pub(crate) mod expectation;
 pub(crate) mod initial_state;
-mod lasting_faults;
+pub(crate) mod lasting_faults;
 pub(crate) mod pattern;
 pub(crate) mod record;
 pub(crate) mod replay;

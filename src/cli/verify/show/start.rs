@@ -7,11 +7,10 @@ use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::shell_word;
 use quorate_cluster::{Cluster, Setup};
 use quorate_core::{Index, ServerId};
-use quorate_explorer::crash_servers;
 use quorate_specification::convergence::CalmLine;
 use quorate_specification::custom::Properties;
 use quorate_specification::rules::{configuration_at, has_majority};
-use quorate_specification::{CheckedCluster, Scenario, continued, replay};
+use quorate_specification::{CheckedCluster, Scenario, continued, crash_servers, replay};
 use std::path::Path;
 
 /// The end of a scenario.
