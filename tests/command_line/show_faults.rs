@@ -96,15 +96,53 @@ fn the_scenario_itself_must_keep_its_faults() {
 }
 
 #[test]
-fn the_report_says_which_messages_a_calm_schedule_loses() {
-    let session = &mut Session::new("show_lost");
-    let in_flight = "propose n1 r1\nsync n1 1\ncalm\n";
-    must_exit(&ask(session, in_flight, "", COMMITS), 1, "its messages in flight are lost");
+fn the_outstanding_messages_of_a_calm_scenario_may_arrive_or_be_lost() {
+    let session = &mut Session::new("show_outstanding");
+    let in_flight = "propose n1 r1\nsync n1 1\n";
+    let unsynced = "propose n1 r1\ndeliver all n1>n2\ndeliver all n1>n3\n";
+    for lines in [in_flight, unsynced] {
+        for calm in ["calm\n", "calm down={n3}\n", "calm hung={n3}\n"] {
+            must_exit(&ask(session, &format!("{lines}{calm}"), "", COMMITS), 0, "REACHED");
+            must_end_with(&session.read("until.txt"), COMMITS);
+        }
+    }
+    must_exit(&ask(session, &format!("{unsynced}calm\n"), ONE_COMMAND, COMMITS), 0, "REACHED");
 
-    // The acknowledgements are not sent yet. A search within bounds delivers them.
-    let unsynced = "propose n1 r1\ndeliver all n1>n2\ndeliver all n1>n3\ncalm\n";
-    must_exit(&ask(session, unsynced, "", COMMITS), 1, "its pending writes finish first");
-    must_exit(&ask(session, unsynced, ONE_COMMAND, COMMITS), 0, "REACHED");
+    // A successor has the command of n1 only if its last messages arrive.
+    let down = format!("{in_flight}calm down={{n1}}\n");
+    for index in [2, 3] {
+        let no_op = format!(
+            r"\E i \in Server : /\ Len(log[i]) = {index} /\ Last(log[i]).term = 2
+                               /\ Last(log[i]).value = NoOp"
+        );
+        must_exit(&ask(session, &down, "", &no_op), 0, "REACHED");
+        must_end_with(&session.read("until.txt"), &no_op);
+    }
+    must_exit(&ask(session, &down, "", COMMITS), 1, "either all lost, or all arrive");
+
+    // Their delivery keeps the faults.
+    let all_store = r"\A i \in Server : Len(durableLog[i]) >= 2";
+    for calm in ["calm down={n3}\n", "calm hung={n3}\n", "cut n1>n3\ncut n2>n3\ncalm\n"] {
+        must_exit(&ask(session, &format!("{in_flight}{calm}"), "", all_store), 1, "UNREACHABLE");
+    }
+}
+
+#[test]
+fn the_outstanding_messages_arrive_in_every_kind_of_network() {
+    let session = &mut Session::new("show_outstanding_kinds");
+    // If they are lost, the leader appends a command before it commits its no-op.
+    let commits = r"\E i \in Server : currentTerm[i] = 1 /\ commitIndex[i] = 1 /\ Len(log[i]) = 1";
+    for network in ["faulty", "in-flight", "facts"] {
+        let setting = format!("setting servers=3 network={network}");
+        session.write(
+            "start.txt",
+            format!("scenario version=3\n{setting}\nelect n1 {{n2}}\ncalm\nend\n"),
+        );
+        let words = ["show", "--from", "start.txt", "--until"];
+        must_exit(&session.run_with(&[&words[..], &[commits]].concat()), 0, "REACHED");
+        must_end_with(&session.read("until.txt"), commits);
+        must_exit(&session.run_with(&[&words[..], &["FALSE"]].concat()), 1, "UNREACHABLE");
+    }
 }
 
 #[test]

@@ -27,6 +27,17 @@ impl LastingFaults {
             matches!(action, Action::Sync { .. } | Action::Crash { keep: 1.., .. });
         !(finishes_write && self.hung.contains(server))
     }
+
+    /// Returns the next sync or delivery that can happen, unless the cluster is at rest.
+    pub fn next_to_settle(&self, cluster: &Cluster) -> Option<Action> {
+        let busy = cluster.servers.iter().filter(|server| !server.disk.pending_writes.is_empty());
+        let syncs = busy.map(|server| Action::Sync {
+            server: server.state.id,
+            count: server.disk.pending_writes.len(),
+        });
+        let deliveries = cluster.network.arriving().cloned().map(Action::Deliver);
+        syncs.chain(deliveries).find(|action| self.allow(action))
+    }
 }
 
 /// Crashes the servers that are down, so that no search sees what they had only in memory. Returns

@@ -32,7 +32,7 @@ pub(super) enum Answer {
     /// No state within these bounds has the target. Neither has any of the random runs, if they ran.
     Unreachable { searched: Vec<(Space, CheckOutcome)>, random_runs: Option<u64> },
     /// No calm schedule from the end of the scenario has the target, in any of so many states.
-    NotInCalm { states: u64 },
+    NotInCalm { states: u64, has_outstanding_messages: bool },
     /// The search has stopped. `effort` says what it has looked at, such as "3,000 states".
     Incomplete { reason: StopReason, effort: String },
 }
