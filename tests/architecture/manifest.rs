@@ -1,4 +1,4 @@
-//! Reads package names, dependencies and lints from a `Cargo.toml`.
+//! Reads package names, dependencies, features and lints from a `Cargo.toml`.
 
 use toml::de::{DeTable, DeValue};
 
@@ -47,6 +47,11 @@ impl Manifest {
         self.path.strip_suffix("Cargo.toml").unwrap_or(&self.path)
     }
 
+    /// Returns the number of the line with the byte at this offset.
+    fn line_at(&self, offset: usize) -> usize {
+        self.text[..offset].split('\n').count()
+    }
+
     /// Returns the dependencies of the package on all platforms, in the order of the file.
     pub(crate) fn dependencies(&self) -> Vec<Dependency<'_>> {
         let targets = self.get("target").and_then(DeValue::as_table).into_iter().flatten();
@@ -59,7 +64,7 @@ impl Manifest {
                     let renamed = package.and_then(|name| name.get_ref().as_str());
                     found.push(Dependency {
                         name: renamed.unwrap_or(key.get_ref().as_ref()),
-                        line: self.text[..key.span().start].split('\n').count(),
+                        line: self.line_at(key.span().start),
                         is_for_tests: kind == "dev-dependencies",
                     });
                 }
@@ -94,6 +99,54 @@ pub(crate) fn check_unsafe_is_forbidden(manifests: &[Manifest]) -> Vec<String> {
         .filter(|m| !forbids(m, "lints.rust"))
         .map(|m| format!("{}:1: does not forbid unsafe code; add [lints] workspace = true", m.path))
         .collect()
+}
+
+/// Finds the features that name a dev-dependency. `cargo install` resolves no dev-dependencies, and
+/// then refuses the package. `cargo build` and `cargo package` accept it.
+pub(crate) fn check_features(manifest: &Manifest) -> Vec<String> {
+    let dependencies = manifest.dependencies();
+    let is_only_for_tests = |name: &str| {
+        let mut uses = dependencies.iter().filter(|dependency| dependency.name == name).peekable();
+        uses.peek().is_some() && uses.all(|dependency| dependency.is_for_tests)
+    };
+
+    let mut complaints = Vec::new();
+    for (feature, items) in
+        manifest.get("features").and_then(DeValue::as_table).into_iter().flatten()
+    {
+        for item in items.get_ref().as_array().into_iter().flatten() {
+            // Only the forms `crate/feature` and `crate?/feature` can name a dev-dependency.
+            let text = item.get_ref().as_str().unwrap_or_default();
+            let Some((name, _)) = text.split_once('/') else { continue };
+            if is_only_for_tests(name.trim_end_matches('?')) {
+                complaints.push(format!(
+                    "{}:{}: the feature {feature} names a dev-dependency, which breaks cargo \
+                     install; remove {text:?}",
+                    manifest.path,
+                    manifest.line_at(item.span().start),
+                ));
+            }
+        }
+    }
+    complaints
+}
+
+#[test]
+fn features_that_name_a_dev_dependency_are_found() {
+    let complaints = |item: &str| {
+        let text = format!(
+            "[features]\nservers = [\"{item}\"]\n\
+             [dependencies]\nboth = \"1\"\n\
+             [dev-dependencies]\nboth = \"1\"\nsupport = \"1\""
+        );
+        check_features(&Manifest::parse("Cargo.toml", &text))
+    };
+    for item in ["support/servers", "support?/servers"] {
+        assert!(complaints(item)[0].starts_with("Cargo.toml:2: the feature servers"), "{item}");
+    }
+    for item in ["both/std", "dep:both", "other_feature"] {
+        assert_eq!(complaints(item), Vec::<String>::new());
+    }
 }
 
 #[test]

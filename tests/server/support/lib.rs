@@ -9,8 +9,6 @@
 //! let reply = cluster.connect(cluster.leader()).request(&["SET", "key", "value"]);
 //! ```
 
-#![cfg(feature = "servers")]
-
 mod client;
 mod cluster;
 mod harness;

@@ -8,8 +8,6 @@
 //! With TLS, a proxy handles each record like a frame. No record after a lost one can be decrypted.
 //! So the receiver closes the connection when the next record arrives, and the sender dials again.
 
-use quorate_peers::handshake::MAGIC;
-use quorate_peers::net::frame::HEADER;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -40,6 +38,13 @@ const QUEUE_LENGTH: usize = 1024;
 const PIECE: usize = 8192;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// The bytes before the hello: `quorate\0` and the version of the protocol. Both this length and the
+/// next are fixed by the wire format in `src/replica/peers/README.md`.
+const PREAMBLE: usize = 10;
+
+/// The bytes before the content of a frame: its length and its checksum.
+const FRAME_HEADER: usize = 8;
 
 /// The first byte of a connection with TLS.
 const TLS: u8 = 22;
@@ -154,7 +159,7 @@ fn schedule(
     near.peek(&mut first)?;
     let (before, read): (_, fn(&mut _) -> io::Result<Vec<u8>>) = match first {
         [TLS] => (0, read_record),
-        _ => (MAGIC.len() + 2, read_frame),
+        _ => (PREAMBLE, read_frame),
     };
     let mut unit = vec![0; before];
     near.read_exact(&mut unit)?;
@@ -179,7 +184,7 @@ fn schedule(
 
 /// Reads the next frame with its header.
 fn read_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
-    read_unit(stream, HEADER, |header| {
+    read_unit(stream, FRAME_HEADER, |header| {
         u32::from_le_bytes([header[0], header[1], header[2], header[3]]) as usize
     })
 }

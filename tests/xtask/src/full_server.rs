@@ -33,8 +33,9 @@ fn the_other_packages_need_neither_the_server_nor_c_code() {
     let tree = crate::commands::output(&mut tree).unwrap();
     let needs = |package: &str| tree.lines().any(|line| line.split(' ').next() == Some(package));
 
-    // `audit` takes three items from the runtime. The crate for tests is empty in this build.
+    // `audit` takes three items from the runtime. The other two are a dev-dependency of the
+    // command, which cannot be optional, and the codec of its client.
     let needed = Vec::from_iter(PACKAGES.into_iter().filter(|package| needs(package)));
-    assert_eq!(needed, ["quorate-runtime", "quorate-server-support"]);
+    assert_eq!(needed, ["quorate-kv", "quorate-runtime", "quorate-server-support"]);
     assert!(needs("quorate-thin") && !needs("ring") && !needs("mlua"));
 }
