@@ -108,6 +108,8 @@ max-memory = 0
 heartbeat = "200ms"
 election-min = "1s"
 election-max = "1500ms"
+# After two of these, a leader appends an entry that removes the kept replies of an idle server.
+request-timeout = "2m"
 END
 
 # Facts ------------------------------------------------------------------------------------------
@@ -661,11 +663,12 @@ thin_logs_are_equally_long() {
     [[ $(thin_states | cut -d ' ' -f 2,4 | sort -u | wc -l) == 1 ]]
 }
 
-# The files have several terms, each kind of write, and a follower that had to catch up.
+# The files have a host name, several terms, each kind of write, and a follower that had to catch up.
 record_small_cluster() {
     mkdir small_cluster
     cd small_cluster
-    "$thin" init n1.log n2.log n3.log
+    "$thin" init n1.log=127.0.0.1:7101,127.0.0.1:7001 n2.log=127.0.0.1:7102,127.0.0.1:7002 \
+        n3.log=localhost:7103,localhost:7003
     {
         start_thin 1 2 3
         ask_thin 1 set plain old
@@ -723,6 +726,10 @@ write_step_formulas() {
 SentByActor(i) == \A m \in sent : m.msource = actor
 ReceivedByActor(i) == \A m \in received : m.mdest = actor
 NoRead(i) == ReadServed \notin replies
+END
+    cat >steps/leader.tla <<'END'
+\* The leader that a server knows.
+LeaderKnowsItself(i) == state'[i] = Leader => leader'[i] = i
 END
     cat >steps/false.tla <<'END'
 \* False on purpose.
@@ -1145,6 +1152,7 @@ record_command_line() {
         run "${safe_check[@]}"
         run check pair --state-limit 1
         run "${unsafe_check[@]}"
+        run "${tiny_check[@]}" --search product
         run "${tiny_check[@]}" --voters 2
         check_each_property
         run check no-such-model
@@ -1159,6 +1167,7 @@ record_command_line() {
         run show failover
         run show leader_elected --servers 2 --threads 1
         run show --from scenarios/late_compaction.txt --until 'Len(committed)>2'
+        run show --from scenarios/late_compaction.txt --crashes 0 --until 'Len(committed)>2'
         run show --model single --until 'leaders#{}'
         run show --model pair --until 'received#{}'
         run "${safe_check[@]}" --invariant check.json
@@ -1182,6 +1191,7 @@ record_reports() (
         report "${safe_check[@]}" --search disk --threads 1
         report check small --servers 2 --crashes 0 --search covering --threads 1
         report "${tiny_check[@]}" --search stateright --threads 1
+        report "${tiny_check[@]}" --search product --threads 1
         report "${own_check[@]}" --threads 1
         report check small --servers 1 --wipes 1 --threads 1
         report check pair --threads 1
@@ -1214,7 +1224,7 @@ record_reports() (
         report history histories/stale.edn
         report coverage check.json
     } >"$surface/reports.txt"
-    for source in 'replay scenarios/property.txt' 'audit wiped'; do
+    for source in 'replay scenarios/property.txt' 'replay scenarios/loop.txt' 'audit wiped'; do
         read -ra words <<<"$source"
         run "${words[@]}" --itf run.json
         json_types <run.json

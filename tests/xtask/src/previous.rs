@@ -16,10 +16,13 @@ use std::process::Command;
 /// The file that names the commit of the previous release.
 const FILE: &str = "tests/previous_release";
 
-/// The environment variable with the path of its program.
+/// Release 0.1.8, the last one that can hold a cluster at version 1.
+const LAST_WITH_VERSION_1: &str = "88cbb909607d64732bd31eae4ad715f2a376f77b";
+
+/// The environment variable with the path of the program of a release.
 pub(crate) const PROGRAM: &str = "QUORATE_PREVIOUS";
 
-/// The folder of its source.
+/// The folder of the source of a release.
 pub(crate) const SOURCE: &str = "target/previous/source";
 
 /// Copies the files of a commit, with its time. So cargo compiles only those of another commit.
@@ -64,42 +67,55 @@ fn compile_examples() -> Result<Tally, String> {
 
 /// The step `upgrade`: upgrades and downgrades servers under load.
 pub(crate) fn upgrade() -> Tally {
-    match build("upgrade") {
-        Ok(program) => {
-            let settings = [(PROGRAM, program.display().to_string())];
-            run_test("upgrades::servers_are_upgraded_and_downgraded_under_load", &settings)
-        }
+    // Each build replaces the program of the one before, so its test runs at once.
+    let test = |name: &str, build: Result<PathBuf, Tally>| match build {
+        Ok(program) => run_test(name, &[(PROGRAM, program.display().to_string())]),
         Err(tally) => tally,
+    };
+    let mut tally = test(
+        "upgrades::a_cluster_that_holds_version_1_is_upgraded",
+        build_commit("upgrade", LAST_WITH_VERSION_1),
+    );
+    tally.add(test("upgrades::servers_are_upgraded_and_downgraded_under_load", build("upgrade")));
+    tally
+}
+
+/// Returns the commit of the previous release. The error is the result of the step with this name.
+fn commit(name: &str) -> Result<String, Tally> {
+    match fs::read_to_string(workspace_root().join(FILE)) {
+        Ok(text) => Ok(text.trim().to_owned()),
+        Err(error) => Err(not_run(name, format!("{FILE}: {error}"), "name a commit in this file")),
     }
 }
 
-/// Returns the commit of the previous release.
-fn commit() -> Result<String, String> {
-    let text = fs::read_to_string(workspace_root().join(FILE));
-    text.map(|text| text.trim().to_owned()).map_err(|error| format!("{FILE}: {error}"))
+/// Copies the source of the previous release to [`SOURCE`]. The error is the result of the step
+/// with this name.
+pub(crate) fn unpack(name: &str) -> Result<(), Tally> {
+    unpack_commit(name, &commit(name)?)
 }
 
-/// Copies the source of the release to [`SOURCE`], and returns its commit. The error is the result
-/// of the step with this name.
-pub(crate) fn unpack(name: &str) -> Result<String, Tally> {
-    let commit = commit().map_err(|why| not_run(name, why, "name a commit in this file"))?;
+fn unpack_commit(name: &str, commit: &str) -> Result<(), Tally> {
     GIT.ensure().map_err(|why| not_run(name, why, GIT.install))?;
-    if !has(&commit) {
+    if !has(commit) {
         let why = format!("this clone has no commit {commit}, which is a release");
         return Err(not_run(name, why, "git fetch --unshallow"));
     }
-    let copied = run_line(name, &["sh", "-c", COPY, SOURCE, &commit], &[]);
-    if copied.failed > 0 { Err(copied) } else { Ok(commit) }
+    let copied = run_line(name, &["sh", "-c", COPY, SOURCE, commit], &[]);
+    if copied.failed > 0 { Err(copied) } else { Ok(()) }
 }
 
 fn not_run(name: &str, why: String, how: &str) -> Tally {
     Tally { not_run: vec![NotRun { name: name.into(), why, how: how.into() }], ..Tally::default() }
 }
 
-/// Builds the program of the release, and returns its path. The error is the result of the step
-/// with this name.
+/// Builds the program of the previous release, and returns its path. The error is the result of the
+/// step with this name.
 pub(crate) fn build(name: &str) -> Result<PathBuf, Tally> {
-    let commit = unpack(name)?;
+    build_commit(name, &commit(name)?)
+}
+
+fn build_commit(name: &str, commit: &str) -> Result<PathBuf, Tally> {
+    unpack_commit(name, commit)?;
     let target = workspace_root().join("target/previous/target");
     println!("== {name}: cargo {} for commit {commit}", BUILD.join(" "));
     let mut cargo = Command::new("cargo");
@@ -123,7 +139,7 @@ mod tests {
 
     #[test]
     fn the_file_names_a_whole_commit() {
-        let commit = commit().expect("a file");
+        let commit = commit("example").expect("a file");
         let is_hex = commit.bytes().all(|byte| byte.is_ascii_hexdigit());
         assert!(is_hex && commit.len() == 40, "{commit:?}");
     }

@@ -4,8 +4,9 @@
 
 use crate::HARNESS;
 use quorate_core::{Index, Payload, State};
-use quorate_thin::disk::Disk;
+use quorate_thin::disk::{Disk, Identity};
 use quorate_thin::store::{Answer, Command, Store};
+use serde_json::{Map, Value};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -34,6 +35,18 @@ fn assert_answers(state: &State<Command>, answers: &str) {
     }
 }
 
+/// Asserts that an identity has each field of the second line of its file.
+fn assert_identity(identity: &Identity, file: &Path) {
+    let text = fs::read_to_string(file).unwrap();
+    let (_checksum, json) = text.lines().nth(1).unwrap().split_once(' ').unwrap();
+    let stored: Map<String, Value> = serde_json::from_str(json).unwrap();
+
+    let recovered = serde_json::to_value(identity).unwrap();
+    for (field, value) in stored {
+        assert_eq!(recovered[&field], value, "{field}");
+    }
+}
+
 #[test]
 fn files_of_each_release_open_whole() {
     let mut opened = 0;
@@ -46,6 +59,7 @@ fn files_of_each_release_open_whole() {
 
             let (_, identity, state) = Disk::recover(&copy).unwrap();
             assert_eq!(format!("{}.log", identity.id), name);
+            assert_identity(&identity, &copy);
             let vote = state.voted_for.map_or("null".into(), |server| server.get().to_string());
             let found = format!("{} {vote} {}", state.current_term.0, state.log.last_index().0);
             assert_eq!(found, expected, "{name} of {}", release.display());

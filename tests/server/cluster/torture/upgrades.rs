@@ -17,7 +17,7 @@ use quorate_kv::resp::Value;
 use quorate_runtime::{NEWEST_VERSION, OLDEST_VERSION};
 use quorate_server_support::{Client, Cluster};
 use quorate_support::{TIMEOUT, wait_until};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
@@ -33,7 +33,6 @@ fn servers_are_upgraded_and_downgraded_under_load() {
     torture.upgrade(Path::new(&previous));
     torture.end();
     commands_check_who_answers("who_answered", Some(Path::new(&previous)));
-    a_cluster_that_holds_version_1_is_upgraded(Path::new(&previous));
     a_held_version_keeps_the_way_back(Path::new(&previous));
     mixed_releases_serve_under_a_memory_limit(Path::new(&previous));
 }
@@ -56,9 +55,12 @@ fn mixed_releases_serve_under_a_memory_limit(previous: &Path) {
 
 /// Upgrades a cluster that release 0.1.8 holds at version 1, while a client writes. The first new
 /// leader raises the version, although all servers keep `--hold-version`.
-fn a_cluster_that_holds_version_1_is_upgraded(previous: &Path) {
+#[test]
+#[ignore = "needs the program of release 0.1.8: cargo xtask upgrade"]
+fn a_cluster_that_holds_version_1_is_upgraded() {
+    let old_program = PathBuf::from(setting("QUORATE_PREVIOUS"));
     let mut cluster = HARNESS.with_failover().prepare("held_version", 3, &["--hold-version"]);
-    cluster.programs.extend((0..3).map(|index| (index, previous.to_owned())));
+    cluster.programs.extend((0..3).map(|index| (index, old_program.clone())));
     // `start_all` would wait for the version to rise.
     (0..3).for_each(|index| cluster.start_server(index, &["--init"]));
     let mut client = cluster.connect(cluster.leader());
