@@ -35,7 +35,7 @@ jobs:
             second-tier: [loom, job-queue, mutations]
           - name: slow tests and clients
             second-tier: [tests, servers, examples, seeds, small-disk, machines, redis, redis-tools, redis-py, ioredis,
-              transcripts, alerts]
+              transcripts, alerts, installation]
     env:
       CARGO_INCREMENTAL: 0
     runs-on: ubuntu-24.04

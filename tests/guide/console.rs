@@ -14,7 +14,7 @@
 //! A line `^C` interrupts the command once it has printed the lines above. A short time limit
 //! would end the command before those lines on a slow machine.
 
-use crate::page::{Page, read, root};
+use crate::page::{Page, root};
 use crate::quotation;
 use crate::step::{Step, steps};
 use quorate_support::{Signal, is_progress, shell, signal};
@@ -157,7 +157,7 @@ fn commands_print_what_the_pages_show() {
     let _ = fs::remove_dir_all(&directory);
     fs::create_dir_all(&directory).expect("a folder for saved runs");
     let mut pages = Page::all();
-    pages.push(Page { name: "the top-level README".into(), text: read("README.md") });
+    pages.push(Page::readme());
     for (name, content) in files(&pages).expect("one content for each name") {
         fs::write(directory.join(name), content).expect("a folder");
     }

@@ -1,14 +1,19 @@
 //! Checks the manual against the code: its commands, its excerpts, its pictures and its links.
 
+mod clone;
 mod console;
 mod drawing;
 #[cfg(feature = "servers")]
 mod embedding;
 mod excerpts;
+mod foreground;
+#[cfg(feature = "servers")]
+mod installation;
 mod links;
 mod page;
 mod pictures;
 mod quotation;
+mod readme;
 #[cfg(feature = "servers")]
 mod sessions;
 mod slow_console;

@@ -35,6 +35,11 @@ impl Page {
         Page { name: name.into(), text: read(&format!("src/guide/{name}.md")) }
     }
 
+    /// Reads the README at the top of the repository.
+    pub(crate) fn readme() -> Page {
+        Page { name: "the top-level README".into(), text: read("README.md") }
+    }
+
     /// Reads all pages of the manual: those of each folder in the order of their names.
     pub(crate) fn all() -> Vec<Page> {
         FOLDERS.into_iter().flat_map(Page::all_in).collect()
@@ -64,8 +69,17 @@ impl Page {
 
     /// Returns the text outside of code blocks and code spans.
     pub(crate) fn prose(&self) -> String {
-        let outside_blocks: String = self.text.split("```").step_by(2).collect();
-        outside_blocks.split('`').step_by(2).collect()
+        self.outside_blocks().split('`').step_by(2).collect()
+    }
+
+    /// Returns the code spans. A line break in one becomes a space.
+    pub(crate) fn code_spans(&self) -> Vec<String> {
+        let unwrapped = |span: &str| Vec::from_iter(span.split_whitespace()).join(" ");
+        self.outside_blocks().split('`').skip(1).step_by(2).map(unwrapped).collect()
+    }
+
+    fn outside_blocks(&self) -> String {
+        self.text.split("```").step_by(2).collect()
     }
 }
 

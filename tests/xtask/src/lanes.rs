@@ -4,7 +4,7 @@
 //! idle cores. Their priority is low, so their work is not used up while the main lane compiles.
 //!
 //! **No step replaces a file that another lane uses.** In particular, only the main lane runs
-//! `target/debug/quorate`, which the steps `without-proc` and `processes` replace.
+//! `target/debug/quorate`, which the steps `without-proc`, `processes` and `installation` replace.
 
 use crate::step::Step;
 
