@@ -1,4 +1,4 @@
-//! A command that runs until its user presses Ctrl-C, such as `quorate cluster`.
+//! A command that runs until it is stopped, such as `quorate cluster`.
 
 use crate::clone;
 use quorate_support::{Process, Signal, or_panic, signal, try_wait_for};
@@ -42,9 +42,10 @@ impl Foreground {
         }))
     }
 
-    /// Presses Ctrl-C, and waits until the command has ended.
-    pub(crate) fn interrupt(mut self) {
-        signal(Signal::INT, self.process.id());
+    /// Stops the command, and waits until it has ended. SIGINT would not do: a shell lets its
+    /// background jobs ignore that signal, and their children inherit this.
+    pub(crate) fn stop(mut self) {
+        signal(Signal::TERM, self.process.id());
         self.process.wait();
     }
 }

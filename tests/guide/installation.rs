@@ -101,7 +101,7 @@ fn three_servers_serve_a_write(folder: &Path) {
     for port in ports {
         assert_eq!(ask(port, &["GET", "greeting"]), Value::bulk("hello"));
     }
-    cluster.interrupt();
+    cluster.stop();
 }
 
 /// Returns a home for cargo in which it keeps the clones of git URLs apart from the user's. It

@@ -19,7 +19,7 @@ const PROGRAMS: [&str; 3] = ["cargo ", "git ", "quorate "];
 enum Expected {
     /// It prints this text, and exits with this code.
     Exits(i32, &'static str),
-    /// It prints this text, and runs until it is interrupted.
+    /// It prints this text, and runs until it is stopped.
     Serves(&'static str),
 }
 
@@ -103,7 +103,7 @@ fn type_command(line: &str, expected: Expected, clone: &Path) {
         Serves(text) => {
             let mut command = Foreground::start(line, clone);
             command.wait_for(text);
-            command.interrupt();
+            command.stop();
         }
     }
 }
