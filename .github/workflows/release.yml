@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          # The test of upgrades builds the previous release.
+          # The test of upgrades builds earlier releases.
           fetch-depth: 0
       # The step `upgrade` mounts a file system in a user namespace.
       - uses: ./.github/actions/prepare

@@ -9,9 +9,6 @@ use std::time::Duration;
 /// The file for standard output and standard error, in the working directory.
 const OUTPUT: &str = "foreground.out";
 
-/// The time limit for the first output. The command may begin with a build.
-const PATIENCE: Duration = Duration::from_secs(30 * 60);
-
 /// A running command.
 pub(crate) struct Foreground {
     process: Process,
@@ -31,8 +28,8 @@ impl Foreground {
     }
 
     /// Waits until the command has printed a text, and returns all its output.
-    pub(crate) fn wait_for(&mut self, text: &str) -> String {
-        or_panic(try_wait_for(PATIENCE, || {
+    pub(crate) fn wait_for(&mut self, text: &str, patience: Duration) -> String {
+        or_panic(try_wait_for(patience, || {
             let has_ended = self.process.has_ended();
             let output = fs::read(&self.output).expect("a readable file");
             let output = String::from_utf8_lossy(&output).into_owned();

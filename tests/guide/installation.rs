@@ -13,7 +13,7 @@ use quorate_server_support::{Client, cluster_lock, info};
 use quorate_support::{TIMEOUT, shell, wait_until};
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::{env, fs, process};
+use std::{env, fs, process, thread};
 
 /// The features with which a user can install the command.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,12 +33,13 @@ impl Features {
     }
 }
 
-/// A folder outside the clone, which is removed when it is dropped.
+/// A folder outside the clone, which is removed when it is dropped. A failed test keeps it.
 struct Scratch(PathBuf);
 
 impl Scratch {
     fn create() -> Scratch {
         let folder = env::temp_dir().join(format!("quorate installation {}", process::id()));
+        let _ = fs::remove_dir_all(&folder);
         fs::create_dir(&folder).expect("a new temporary folder");
         Scratch(folder)
     }
@@ -46,7 +47,11 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
+        if thread::panicking() {
+            println!("the installation is in {}", self.0.display());
+        } else {
+            let _ = fs::remove_dir_all(&self.0);
+        }
     }
 }
 
@@ -84,7 +89,10 @@ fn install_and_use(line: &str, features: Features) {
 
 fn three_servers_serve_a_write(folder: &Path) {
     let mut cluster = Foreground::start("bin/quorate cluster --data data", folder);
-    let introduction = cluster.wait_for(" leads in term ");
+    let output = cluster.wait_for(" leads in term ", TIMEOUT);
+
+    // If another program takes one of its ports, the command begins again with new ones.
+    let (_, introduction) = output.rsplit_once(" servers on loopback").expect(&output);
     let port_of = |line: &str| line.split_once("  redis-cli -p ")?.1.parse::<u16>().ok();
     let ports = Vec::from_iter(introduction.lines().filter_map(port_of));
     assert_eq!(ports.len(), 3, "{introduction}");

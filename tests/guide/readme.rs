@@ -1,8 +1,8 @@
 //! Types the commands of the top-level README in a fresh clone, with the real cargo.
 //!
-//! **Each command that the README shows is in one of the tables here.** The other tests of the
-//! manual replace `cargo` by a program that is already built. So they would not notice a broken
-//! alias, profile or feature.
+//! **Each command that the README shows outside a `bash-session` block is in a table here.** The
+//! other tests of the manual replace `cargo` by a program that is already built. So they would not
+//! notice a broken alias, profile or feature.
 
 use crate::foreground::Foreground;
 use crate::page::Page;
@@ -10,9 +10,13 @@ use crate::{clone, console};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 /// How the commands in the README's prose begin.
 const PROGRAMS: [&str; 3] = ["cargo ", "git ", "quorate "];
+
+/// The time limit for the first output of a command that begins with a build.
+const LONGEST_BUILD: Duration = Duration::from_secs(30 * 60);
 
 /// What a reader expects of a command.
 #[derive(Clone, Copy)]
@@ -102,7 +106,7 @@ fn type_command(line: &str, expected: Expected, clone: &Path) {
         }
         Serves(text) => {
             let mut command = Foreground::start(line, clone);
-            command.wait_for(text);
+            command.wait_for(text, LONGEST_BUILD);
             command.stop();
         }
     }

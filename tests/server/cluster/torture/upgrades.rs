@@ -106,6 +106,8 @@ fn a_cluster_that_holds_version_1_is_upgraded() {
         assert_eq!(ask(&mut client, &format!("GET {key}")), Value::bulk("kept"), "{key}");
     }
     check_watch_and_deadlines(&cluster);
+    // `cargo xtask upgrade` looks for the last word.
+    println!("UPGRADE FROM VERSION 1 PASSED");
 }
 
 /// Writes new keys through one server after another, and reports those that are acknowledged. Ends
