@@ -147,3 +147,28 @@ fn a_missing_field_is_no_verdict() {
     let run = show(&mut session, "--model pair", r"\E m \in sent : m.mcommitIndex > 0");
     must_say(&run, 65, "RequestVoteRequest has no field `mcommitIndex`; test `mtype` first");
 }
+
+/// A snapshot up to 2@2 can stand for `[1:noop,2:noop]` or for `[2:noop,2:c1]`, and a late vote
+/// changes no server.
+#[test]
+fn a_step_without_effect_is_judged_on_the_snapshot_of_its_own_run() {
+    let mut session = Session::new("steps_snapshot");
+    let late_vote = |first_term: &str| {
+        format!(
+            r"Late(i) == ~\E m \in received :
+                /\ m.mtype = RequestVoteResponse /\ m.mterm < currentTerm[i]
+                /\ state[i] = Follower /\ lastApplied[i] = 2 /\ log[i][1].term {first_term}"
+        )
+    };
+    let model = "standard --servers 2 --spreading at-once --max-log 2 --commands 1 --crashes 0 \
+                 --sync at-once --threads 1 --invariant late.tla";
+
+    for (first_term, code, verdict) in
+        [("= 1", 1, "VIOLATED Late"), ("= 2", 1, "VIOLATED Late"), ("> 2", 0, "EXHAUSTED")]
+    {
+        session.write("late.tla", late_vote(first_term));
+        for search in ["--plain", "--search covering", "--search dfs", "--search bfs"] {
+            must_say(&session.run(&format!("check {model} {search}")), code, verdict);
+        }
+    }
+}
