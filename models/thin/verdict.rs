@@ -7,6 +7,8 @@ use quorate_core::Role;
 use stateright::{Checker, Expectation, Model, Path, Property};
 use std::collections::BTreeSet;
 
+const NAMES_IN_A_LINE: usize = 4;
+
 /// Returns the verdict of a search that has ended. Only a pass is `Ok`.
 pub(crate) fn judge(name: &str, search: &impl Checker<Raft>) -> Result<String, String> {
     let model = search.model();
@@ -31,11 +33,24 @@ pub(crate) fn judge(name: &str, search: &impl Checker<Raft>) -> Result<String, S
     }
 
     let states = search.unique_state_count();
-    let mut text = format!("EXHAUSTED {name}: every property holds in all {states} states\n");
-    text += &format!("  checked   {},\n", names(&invariants[..3]));
-    text += &format!("            {}\n", names(&invariants[3..]));
-    text += &format!("  reached   {}\n", names(&witnesses));
-    Ok(text + &describe_limits(model.bounds))
+    Ok(describe_pass(name, states, &names(&invariants), &names(&witnesses), model.bounds))
+}
+
+/// Says what a search has shown, and within which bounds.
+pub(crate) fn describe_pass(
+    name: &str,
+    states: usize,
+    invariants: &[&str],
+    witnesses: &[&str],
+    bounds: Bounds,
+) -> String {
+    // Without an invariant, stateright stops at the last witness.
+    let verdict = if invariants.is_empty() {
+        format!("REACHED {name}: a run reaches each witness; there is no invariant to check\n")
+    } else {
+        format!("EXHAUSTED {name}: every property holds in all {states} states\n")
+    };
+    verdict + &row("checked", invariants) + &row("reached", witnesses) + &describe_limits(bounds)
 }
 
 /// Refuses the properties whose results would be misread.
@@ -54,8 +69,17 @@ pub(crate) fn refuse_unclear(properties: &[Property<Raft>]) -> Result<(), String
     Ok(())
 }
 
-fn names(properties: &[Property<Raft>]) -> String {
-    Vec::from_iter(properties.iter().map(|property| property.name)).join(", ")
+fn names(properties: &[Property<Raft>]) -> Vec<&'static str> {
+    properties.iter().map(|property| property.name).collect()
+}
+
+/// Lists some names after a label, if there are any.
+fn row(label: &str, names: &[&str]) -> String {
+    if names.is_empty() {
+        return String::new();
+    }
+    let lines = Vec::from_iter(names.chunks(NAMES_IN_A_LINE).map(|line| line.join(", ")));
+    format!("  {label:10}{}\n", lines.join(",\n            "))
 }
 
 fn describe_limits(bounds: Bounds) -> String {

@@ -18,11 +18,15 @@ mod server;
 #[path = "../verdict.rs"]
 mod verdict;
 
+use quorate_core::{Parameters, Payload};
 use stateright::{Checker, Model, Property};
 use std::process::{Command, Output};
 use std::time::Instant;
 
 const README: &str = include_str!("../README.md");
+
+/// The number of steps that [`is_reached`] tries.
+const SHORT_RUN: usize = 5;
 
 fn run(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_quorate-thin-model")).args(arguments).output().unwrap()
@@ -65,8 +69,8 @@ fn pass(name: &str) -> String {
 #[test]
 fn a_failover_passes_and_the_verdict_names_its_limits() {
     let expected = "  \
-  checked   ElectionSafety, LeaderAppendOnly, LogMatching,
-            LeaderCompleteness, StateMachineSafety, NoLostWrite
+  checked   ElectionSafety, LeaderAppendOnly, LogMatching, LeaderCompleteness,
+            StateMachineSafety, NoLostWrite
   reached   Commit, Write, Overwrite, Failover
   bounds    servers 3, writes 1, reads 0, crashes 0
   timeouts  at n1, then at n1 or n2, and no others
@@ -107,6 +111,74 @@ fn a_search_that_misses_a_witness_is_no_pass() {
     assert_eq!(judge(&[]).unwrap_err(), "VACUOUS example: no run reaches Commit\n");
     // The second timeout may happen at no server.
     assert_eq!(judge(&[&[1], &[]]).unwrap_err(), "VACUOUS example: no run reaches Overwrite\n");
+}
+
+/// Returns whether a short run leads to a state in which a condition holds.
+fn is_reached(bounds: bounds::Bounds, condition: impl Fn(&model::Cluster) -> bool) -> bool {
+    let model = model::Raft::new(bounds);
+    let mut level = model.init_states();
+    for _ in 0..SHORT_RUN {
+        level = level.iter().flat_map(|cluster| model.next_states(cluster)).collect();
+        if level.iter().any(&condition) {
+            return true;
+        }
+    }
+    false
+}
+
+#[test]
+fn a_timeout_without_effect_still_enables_the_next_one() {
+    let (_, failover) = bounds::models()[0];
+    let parameters = Parameters::default();
+    let both_ask = |cluster: &model::Cluster| {
+        cluster.servers[..2].iter().all(|server| {
+            let follower = server.core.role.follower();
+            server.core.current_term.0 == 0 && follower.is_some_and(|f| f.pre_votes.is_some())
+        })
+    };
+
+    let with = |timeouts| bounds::Bounds { timeouts, parameters, writes: 0, ..failover };
+    assert!(is_reached(with(&[&[1], &[1], &[2]]), both_ask));
+    assert!(!is_reached(with(&[&[1], &[1], &[1]]), both_ask));
+}
+
+#[test]
+fn a_refused_write_still_enables_the_next_one() {
+    let (_, failover) = bounds::models()[0];
+    let has_only_the_second = |cluster: &model::Cluster| {
+        let log = cluster.servers[0].core.log.entries();
+        log.len() == 2 && log[1].payload == Payload::Command(2)
+    };
+    let bounds = bounds::Bounds { timeouts: &[&[1]], writes: 2, ..failover };
+    assert!(is_reached(bounds, has_only_the_second));
+}
+
+#[test]
+fn a_step_that_changes_only_the_history_is_taken() {
+    let (_, failover) = bounds::models()[0];
+    let model = model::Raft::new(bounds::Bounds { timeouts: &[], reads: 1, ..failover });
+    let start = &model.init_states()[0];
+
+    // Each follower refuses both requests. The history records only the read.
+    let steps = model.next_steps(start);
+    assert_eq!(steps.len(), server::SERVERS);
+    for (action, next) in steps {
+        assert!(matches!(action.event, server::Event::Read(_)) && next.servers == start.servers);
+    }
+}
+
+#[test]
+fn a_pass_lists_any_number_of_properties() {
+    let (_, failover) = bounds::models()[0];
+    let pass = |invariants: usize, witnesses: usize| {
+        let names = ["A", "B", "C", "D", "E"];
+        let some = |count| Vec::from_iter(names[..count].iter().copied());
+        verdict::describe_pass("m", 7, &some(invariants), &some(witnesses), failover)
+    };
+
+    assert!(pass(1, 0).contains("in all 7 states\n  checked   A\n  bounds "));
+    assert!(pass(5, 1).contains("  checked   A, B, C, D,\n            E\n  reached   A\n"));
+    assert!(pass(0, 2).starts_with("REACHED m: ") && !pass(0, 2).contains("  checked "));
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::step::{Step, Work};
 use crate::tally::Tally;
 use crate::workspace_root;
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
@@ -44,6 +44,10 @@ const MUTATIONS: [(&str, &str, &str); 12] = [
 /// A mutation that fails an assertion of the core. The search then ends early, which is no pass.
 const PANICS: &str = "let_the_commit_index_fall";
 
+/// An edit of the model, whose history then records a message. Only steps that leave their server as
+/// it is send that message.
+const RECORDED_MESSAGE: &str = "tests/samples/recorded_message.patch";
+
 fn run() -> Tally {
     try_run().unwrap_or_else(|problem| Tally::failure(&format!("thin-model: {problem}")))
 }
@@ -61,7 +65,7 @@ fn try_run() -> Result<Tally, String> {
     for (mutation, model, property) in MUTATIONS {
         let begun = Instant::now();
         let verdict = format!("VIOLATED {model}: {property} is false after this run");
-        let result = must_fail(&runner, mutation, model, &verdict);
+        let result = must_fail(&runner, &patch_of(mutation), model, &verdict);
         if result.is_ok() {
             let seconds = begun.elapsed().as_secs_f64();
             println!("== {mutation}: violates {property} in {model}, in {seconds:.1} s");
@@ -70,15 +74,19 @@ fn try_run() -> Result<Tally, String> {
     }
 
     let verdict = "PANICKED failover: the search has stopped at the panic above";
-    let result = must_fail(&runner, PANICS, "failover", verdict);
+    let result = must_fail(&runner, &patch_of(PANICS), "failover", verdict);
     tally.add(tally_of(&format!("thin-model: {PANICS}"), result));
+
+    let verdict = "VIOLATED failover: NoStaleTerm is false after this run";
+    let result = must_fail(&runner, &workspace_root().join(RECORDED_MESSAGE), "failover", verdict);
+    tally.add(tally_of(&format!("thin-model: {RECORDED_MESSAGE}"), result));
     Ok(tally)
 }
 
-/// Applies a mutation to the copy, and requires that a model fails with this verdict.
-fn must_fail(runner: &Runner, mutation: &str, model: &str, verdict: &str) -> Result<(), String> {
+/// Applies a patch to the copy, and requires that a model fails with this verdict.
+fn must_fail(runner: &Runner, patch: &Path, model: &str, verdict: &str) -> Result<(), String> {
     runner.tree.restore()?;
-    runner.tree.apply(&[&patch_of(mutation)])?;
+    runner.tree.apply(&[patch])?;
 
     let (has_passed, output) = check(runner, model);
     if has_passed || !output.lines().any(|line| line == verdict) {
