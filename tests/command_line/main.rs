@@ -39,6 +39,7 @@ mod servers;
 mod session;
 mod show;
 mod show_faults;
+mod show_outstanding;
 mod simulate;
 #[cfg(feature = "servers")]
 mod simulate_servers;

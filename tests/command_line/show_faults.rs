@@ -84,7 +84,8 @@ fn the_scenario_itself_must_keep_its_faults() {
     must_exit(&ask(session, "propose n1 r1\nsettle\ncalm down={n3}\n", "", COMMITS), 0, "REACHED");
     let moved_up = "propose n1 r1\nsettle\ncalm down={n1}\n";
     must_exit(&ask(session, moved_up, "", "Len(committed) = 2"), 0, "at the end of start.txt");
-    let without_n1 = "propose n1 r1\ncalm down={n1}\nsettle {n2,n3}\n";
+    let without_n1 =
+        "propose n1 r1\ncalm down={n1}\ndeliver all n1>n2\ndrop all n1>n3\nsettle {n2,n3}\n";
     must_exit(&ask(session, without_n1, "", COMMITS), 1, "UNREACHABLE");
 
     // A server with a hung disk still acts, and a saved run can be continued.
@@ -118,12 +119,16 @@ fn the_outstanding_messages_of_a_calm_scenario_may_arrive_or_be_lost() {
         must_exit(&ask(session, &down, "", &no_op), 0, "REACHED");
         must_end_with(&session.read("until.txt"), &no_op);
     }
-    must_exit(&ask(session, &down, "", COMMITS), 1, "either all lost, or all arrive");
+    must_exit(&ask(session, &down, "", COMMITS), 2, "INCOMPLETE");
 
     // Their delivery keeps the faults.
     let all_store = r"\A i \in Server : Len(durableLog[i]) >= 2";
     for calm in ["calm down={n3}\n", "calm hung={n3}\n", "cut n1>n3\ncut n2>n3\ncalm\n"] {
-        must_exit(&ask(session, &format!("{in_flight}{calm}"), "", all_store), 1, "UNREACHABLE");
+        must_exit(
+            &ask(session, &format!("{in_flight}{calm}"), "", all_store),
+            2,
+            "are outstanding",
+        );
     }
 }
 
@@ -141,7 +146,7 @@ fn the_outstanding_messages_arrive_in_every_kind_of_network() {
         let words = ["show", "--from", "start.txt", "--until"];
         must_exit(&session.run_with(&[&words[..], &[commits]].concat()), 0, "REACHED");
         must_end_with(&session.read("until.txt"), commits);
-        must_exit(&session.run_with(&[&words[..], &["FALSE"]].concat()), 1, "UNREACHABLE");
+        must_exit(&session.run_with(&[&words[..], &["FALSE"]].concat()), 2, "INCOMPLETE");
     }
 }
 
@@ -188,7 +193,7 @@ fn bounds_count_from_the_end_of_the_scenario() {
 #[test]
 fn a_server_that_is_down_has_lost_its_memory() {
     let session = &mut Session::new("show_crashed");
-    let lines = "propose n1 r1\ncalm down={n1}\n";
+    let lines = "propose n1 r1\ndrop all n1>n2\ndrop all n1>n3\ncalm down={n1}\n";
     let leads = r"\E i \in Server : state[i] = Leader /\ currentTerm[i] = 1";
     for (options, expression) in [("", leads), (ONE_COMMAND, leads), (ONE_COMMAND, "restarted")] {
         must_exit(&ask(session, lines, options, expression), 1, "UNREACHABLE");
@@ -242,6 +247,7 @@ fn reports_say_where_the_search_began_and_what_it_left_out() {
     let mut session = Session::new("show_faults");
     ask(&mut session, &format!("{ISOLATE_N1}cut n2>n3\n"), ONE_COMMAND, COMMITS);
     ask(&mut session, "calm down={n1}\n", "", COMMITS);
+    ask(&mut session, "propose n1 r1\ndrop all n1>n3\ncalm down={n1}\n", "", COMMITS);
     // A calm schedule has no history.
     ask(&mut session, "calm down={n3}\n", "", "Len(committed) = 2");
 

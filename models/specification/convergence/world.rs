@@ -193,15 +193,54 @@ impl<'a> Player<'a> {
             }
         }
         let mut exchanges = begin(World { heartbeats: Places::default(), ..world });
+        if matches!(self.claim, Claim::Invariant(_)) {
+            let mut busy = Places::default();
+            for place in world.active.iter() {
+                let is_leader = self.summary(&world, place).is_leader;
+                busy.set(place, is_leader || world.heartbeats.contains(place));
+            }
+            return self.tick_in_all_orders(&world, busy, exchanges);
+        }
         for place in world.active.iter() {
-            for (request, asked) in REQUESTS.into_iter().zip(world.asked) {
-                if self.summary(&world, place).is_leader && !asked.contains(place) {
-                    exchanges = self.settle(exchanges, (place, request))?;
-                }
+            exchanges = self.tick_at(&world, place, exchanges)?;
+        }
+        Ok(exchanges)
+    }
+
+    /// Lets some servers tick one after another, in every order. Whether a state is reached must not
+    /// depend on which of two leaders has the lower id.
+    fn tick_in_all_orders(
+        &mut self,
+        world: &World,
+        waiting: Places,
+        exchanges: Vec<Exchange>,
+    ) -> Result<Vec<Exchange>, Abort> {
+        if waiting == Places::default() {
+            return Ok(exchanges);
+        }
+        let mut ends = Vec::new();
+        for first in waiting.iter() {
+            let ticked = self.tick_at(world, first, exchanges.clone())?;
+            ends.extend(self.tick_in_all_orders(world, waiting.without(first), ticked)?);
+        }
+        Ok(ends)
+    }
+
+    /// Continues exchanges with the requests and the heartbeat of one server. `world` is the cluster
+    /// at the start of the tick.
+    fn tick_at(
+        &mut self,
+        world: &World,
+        place: usize,
+        mut exchanges: Vec<Exchange>,
+    ) -> Result<Vec<Exchange>, Abort> {
+        for (request, asked) in REQUESTS.into_iter().zip(world.asked) {
+            if self.summary(world, place).is_leader && !asked.contains(place) {
+                exchanges = self.settle(exchanges, (place, request))?;
             }
-            if world.heartbeats.contains(place) {
-                exchanges = self.settle(exchanges, (place, Event::HeartbeatTimeout))?;
-            }
+        }
+        if world.heartbeats.contains(place) {
+            exchanges = self.settle(exchanges, (place, Event::HeartbeatTimeout))?;
         }
         Ok(exchanges)
     }

@@ -1,7 +1,10 @@
 //! Searches all calm schedules from the end of a scenario that has a line `calm`.
 //!
-//! A calm schedule begins without messages. Those that are outstanding, because they are in flight
-//! or wait for a write, have then either arrived or been lost. So the search begins in both states.
+//! A calm schedule begins without messages. So the search covers all runs only if nothing is
+//! *outstanding*: no message can still arrive, and no write can still finish.
+//!
+//! Otherwise it tries two beginnings, which often lead to a run: all messages are lost, or all
+//! arrive in one order. **That is a sample, so it never rules the target out.**
 
 use super::question::{Answer, Continuation, Question};
 use super::start::Start;
@@ -31,8 +34,8 @@ pub(super) fn search(
         return Ok(Answer::after(start, &[], ending, Continuation::Calm));
     }
 
-    let after_loss = search_after(question, start, calm, invariant, &start.cluster, Vec::new())?;
-    let Answer::NotInCalm { states, .. } = after_loss else { return Ok(after_loss) };
+    let after_loss = search_after(question, start, calm, invariant, &start.cluster, &[])?;
+    let Answer::NotInCalm { states } = after_loss else { return Ok(after_loss) };
 
     // In a network of facts, a delivered message would stay forever.
     let mut cluster = start.cluster.clone();
@@ -55,9 +58,9 @@ pub(super) fn search(
         return Ok(after_loss);
     }
 
-    Ok(match search_after(question, start, calm, invariant, &cluster, opening)? {
-        Answer::NotInCalm { states: more, .. } => {
-            Answer::NotInCalm { states: states + more, has_outstanding_messages: true }
+    Ok(match search_after(question, start, calm, invariant, &cluster, &opening)? {
+        Answer::NotInCalm { states: more } => {
+            Answer::Unsettled { states: states + more, settling: opening }
         }
         answer => answer,
     })
@@ -70,7 +73,7 @@ fn search_after(
     calm: &CalmLine,
     invariant: &Defined,
     cluster: &Cluster,
-    opening: Vec<Action>,
+    opening: &[Action],
 ) -> Result<Answer, Failure> {
     let progress_line = Mutex::new(ProgressLine::new());
     let searched = AtomicU64::new(0);
@@ -87,9 +90,7 @@ fn search_after(
     progress_line.into_inner().unwrap_or_else(PoisonError::into_inner).end();
 
     match (result, question.stopper.reason()) {
-        (Ok(totals), _) if totals.networks > 0 => {
-            Ok(Answer::NotInCalm { states: totals.states, has_outstanding_messages: false })
-        }
+        (Ok(totals), _) if totals.networks > 0 => Ok(Answer::NotInCalm { states: totals.states }),
         (Err(CalmFailure::Violated(schedule)), _) => {
             // The scenario has already crashed the servers that are down.
             let mut actions = schedule.continuation(&start.setup, cluster);
@@ -98,7 +99,7 @@ fn search_after(
             // Whole clusters give the reason, because they have the commands of the saved run.
             let ending = question.follow(&start.setup, cluster.clone(), &actions);
             let ending = ending.unwrap_or(schedule.violation);
-            Ok(Answer::after(start, &[opening, actions].concat(), ending, Continuation::Calm))
+            Ok(Answer::after(start, &[opening, &actions].concat(), ending, Continuation::Calm))
         }
         (Err(_), Some(reason)) => {
             let effort = format!("{} calm states", grouped(searched.into_inner()));

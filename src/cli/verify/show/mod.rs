@@ -62,8 +62,9 @@ pub(crate) fn run(arguments: &ShowArguments, line: &CommandLine) -> Result<Exit,
         Answer::Unreachable { searched, random_runs } => {
             (render::unreachable(question, &searched, random_runs), Exit::Violated)
         }
-        Answer::NotInCalm { states, has_outstanding_messages } => {
-            (render::not_in_calm(question, states, has_outstanding_messages), Exit::Violated)
+        Answer::NotInCalm { states } => (render::not_in_calm(question, states), Exit::Violated),
+        Answer::Unsettled { states, settling } => {
+            (render::unsettled(question, states, &settling), Exit::Incomplete)
         }
         Answer::Incomplete { reason, effort } => {
             (render::incomplete(question, reason, &effort), Exit::Incomplete)

@@ -32,7 +32,10 @@ pub(super) enum Answer {
     /// No state within these bounds has the target. Neither has any of the random runs, if they ran.
     Unreachable { searched: Vec<(Space, CheckOutcome)>, random_runs: Option<u64> },
     /// No calm schedule from the end of the scenario has the target, in any of so many states.
-    NotInCalm { states: u64, has_outstanding_messages: bool },
+    NotInCalm { states: u64 },
+    /// The calm schedules that were tried lack the target, but the scenario has outstanding messages
+    /// or writes. The actions of `settling` finish them in one order.
+    Unsettled { states: u64, settling: Vec<Action> },
     /// The search has stopped. `effort` says what it has looked at, such as "3,000 states".
     Incomplete { reason: StopReason, effort: String },
 }
