@@ -7,18 +7,25 @@
 //!
 //! By induction over the steps of the receiver, a dropped message then stays without effect. Its
 //! replies are messages too, and get the same test at their receiver.
+//!
+//! A known state also stands for the states that the other reductions have merged with it: those
+//! with other names, or another value of the dead field. The search never delivers a dropped message,
+//! so the tests of those reductions miss it. They are repeated here for each such message.
 
 use super::dead_messages::DeadRule;
 use super::ids::{RenamingId, ServerPartId};
 use super::model::FastModel;
 use super::parts::server_at;
+use super::step_tests::set_heard;
 use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
 use crate::ANY;
 use crate::model::assumptions::{Assumption, Contradiction};
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Effects, Envelope, Permute, State, step_core};
-use quorate_core::Input;
+use quorate_core::{Input, ServerSet};
+use quorate_specification::assumptions::SymmetryTest;
 use quorate_specification::guarded;
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::mem;
 
@@ -37,6 +44,10 @@ impl FastModel {
     pub(super) fn test_dropped_messages(&self) {
         let Some(rule) = self.messages.rule else { return };
         let parts = &self.steps.parts;
+
+        // The test of the scope has other cases, whose hashes must not meet these.
+        let symmetry = self.steps.scope.symmetry.as_deref().map(SymmetryTest::fork);
+        let symmetry = symmetry.as_deref();
 
         // Each round tests the replies that the previous one has found.
         let mut found: BTreeSet<Envelope> = parts.all_messages().cloned().collect();
@@ -58,7 +69,7 @@ impl FastModel {
             for receiver in (0..parts.setup.servers.into()).map(server_at) {
                 let own = batch.iter().filter(|envelope| envelope.to == receiver);
                 let messages = own.map(|envelope| (envelope, parts.summary_of(envelope))).collect();
-                let mut test = Test { model: self, rule, messages, replies: &mut found };
+                let mut test = Test { model: self, rule, symmetry, messages, replies: &mut found };
                 if let Err(contradiction) = test.run() {
                     return self.steps.scope.contradict(contradiction);
                 }
@@ -66,8 +77,69 @@ impl FastModel {
         }
     }
 
+    /// Fails if messages that a server drops have an effect in a state that is merged with it.
+    fn test_merged_states(
+        &self,
+        case: &(State, BTreeSet<Envelope>),
+        symmetry: Option<&SymmetryTest>,
+    ) -> Result<(), Contradiction> {
+        let steps = &self.steps;
+        let (state, _) = case;
+        let erases_field = steps.parts.forgets_recently_heard && state.role.is_leader();
+        let all = steps.parts.setup.ids().collect::<ServerSet>();
+        let mut other_values = if erases_field { all.subsets() } else { Vec::new() };
+        other_values.retain(|heard| !heard.is_empty());
+
+        let reads_field = Cell::new(false);
+        let replies = |(state, messages): (State, BTreeSet<Envelope>)| {
+            let erased = self.all_ignored(&state, None, &messages);
+            let differs = |heard| self.all_ignored(&state, Some(heard), &messages) != erased;
+            if other_values.iter().copied().any(differs) {
+                reads_field.set(true);
+            }
+            erased
+        };
+
+        // A test of symmetry calls `replies` under each renaming, and records its own failure.
+        let describe = || format!("{} does not ignore the same outdated messages", state.id);
+        match symmetry {
+            Some(test) if !test.commutes(case, &replies, &describe) => {
+                return Err(Contradiction::new(Assumption::Symmetry, describe()));
+            }
+            None if erases_field => drop(replies(case.clone())),
+            _ => {}
+        }
+
+        if reads_field.get() {
+            let why = "a leader reads `recently_heard` when it gets an outdated message";
+            return Err(Contradiction::new(Assumption::DeadFields, why));
+        }
+        Ok(())
+    }
+
+    /// Returns each reply to some messages together with its message, if none has another effect at
+    /// a server. `heard` replaces its erased field.
+    fn all_ignored(
+        &self,
+        state: &State,
+        heard: Option<ServerSet>,
+        messages: &BTreeSet<Envelope>,
+    ) -> Option<BTreeSet<(Envelope, Envelope)>> {
+        let mut replies = BTreeSet::new();
+        let mut copy = state.clone();
+        for message in messages {
+            if let Some(heard) = heard {
+                set_heard(&mut copy, heard);
+            }
+            for reply in self.ignored(&mut copy, state, message)? {
+                replies.insert((message.clone(), reply));
+            }
+        }
+        Some(replies)
+    }
+
     /// Returns the replies to a message, if it has no other effect at a server. `copy` equals `state`
-    /// before and after the call.
+    /// before the call, apart from the dead field, and equals it afterwards.
     fn ignored(
         &self,
         copy: &mut State,
@@ -99,6 +171,7 @@ impl FastModel {
 struct Test<'a> {
     model: &'a FastModel,
     rule: DeadRule,
+    symmetry: Option<&'a SymmetryTest>,
     messages: Vec<(&'a Envelope, MessageSummary)>,
     /// Collects the replies to ignored messages.
     replies: &'a mut BTreeSet<Envelope>,
@@ -116,6 +189,15 @@ impl Test<'_> {
         let dropped: Vec<Option<Vec<Dropped>>> =
             steps.parts.server_ids().map(|id| Some(self.dropped_at(own(id)?))).collect();
 
+        for (server, dropped) in steps.parts.server_ids().zip(&dropped) {
+            let Some(dropped) = dropped else { continue };
+            let state = steps.parts.server(server).server.state.clone();
+            let messages = self.ever_dropped(dropped);
+            if !messages.is_empty() {
+                self.model.test_merged_states(&(state, messages), self.symmetry)?;
+            }
+        }
+
         for result in steps.all_results().filter(|result| result.before != result.server) {
             let ends = [result.before, result.server].map(|server| &dropped[server.0 as usize]);
             let [Some(before), Some(after)] = ends else { continue };
@@ -132,6 +214,13 @@ impl Test<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Returns the messages that a server drops with some sender.
+    fn ever_dropped(&self, dropped: &[Dropped]) -> BTreeSet<Envelope> {
+        let verdicts = self.messages.iter().zip(dropped);
+        let selected = verdicts.filter(|(_, dropped)| **dropped != NEVER_DROPPED);
+        selected.map(|((envelope, _), _)| (*envelope).clone()).collect()
     }
 
     fn contradiction(&self, index: usize) -> Contradiction {

@@ -1,4 +1,7 @@
 //! Tests each new step of the fast model against the assumptions of its reductions.
+//!
+//! **No test relies on another reduction.** The search takes a step under one set of names, and with
+//! the dead field erased. So the test tries each value of that field under each renaming.
 
 use super::state::is_delivery;
 use super::steps::Steps;
@@ -71,7 +74,7 @@ impl Steps {
         // A validating run has its own test of symmetry, whose failure is a violation.
         let test = self.scope.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
         test.is_some_and(|test| test.has_passed(case))
-            || (self.ignores_dead_fields(case, action)
+            || (self.ignores_dead_field(case, action)
                 && test.is_none_or(|test| test.step(&self.parts.setup.parameters, case)))
     }
 
@@ -89,22 +92,40 @@ impl Steps {
         test.is_none_or(|test| test.commutes(&after, &restart, &describe))
     }
 
-    /// Returns whether a step is the same for every value of the field that the model erases. Tests of
-    /// recovery begin with the erased field, as after an election timeout, so that must clear it.
-    fn ignores_dead_fields(
-        &self,
-        (state, input): &(State, Input<Command>),
-        action: &Action,
-    ) -> bool {
+    /// Returns whether a step is the same for every value of the field that the model erases, under
+    /// all names.
+    fn ignores_dead_field(&self, case: &(State, Input<Command>), action: &Action) -> bool {
+        let (state, _) = case;
         if !self.parts.forgets_recently_heard || !state.role.is_leader() {
             return true;
         }
 
+        let test = self.dead_field_symmetry.as_ref();
+        if test.is_some_and(|test| test.has_passed(case)) {
+            return true;
+        }
+        if let Some(usage) = self.use_of_dead_field(case) {
+            let why = match usage {
+                FieldUse::Read => format!("the step `{action}` reads `recently_heard`"),
+                FieldUse::KeptAtTimeout => {
+                    "the election timeout of a leader does not clear `recently_heard`".to_owned()
+                }
+            };
+            self.scope.contradict(Contradiction::new(Assumption::DeadFields, why));
+            return false;
+        }
+
+        let is_dead = |renamed| self.use_of_dead_field(&renamed).is_none();
+        let describe = || format!("the step `{action}` depends on `recently_heard`");
+        test.is_none_or(|test| test.commutes(case, &is_dead, &describe))
+    }
+
+    /// Returns how a leader uses `recently_heard` in a step, if it does. Tests of recovery begin with
+    /// the erased field, as after an election timeout, so that must clear it.
+    fn use_of_dead_field(&self, (state, input): &(State, Input<Command>)) -> Option<FieldUse> {
         let step = |heard: ServerSet, input: Input<Command>| {
             let mut state = state.clone();
-            if let Role::Leader(leader) = &mut state.role {
-                leader.recently_heard = heard;
-            }
+            set_heard(&mut state, heard);
             Stepped::of(&self.parts.setup.parameters, state, input)
         };
         let erasing = |heard| {
@@ -115,18 +136,26 @@ impl Steps {
 
         let erased = erasing(ServerSet::EMPTY);
         let all = self.parts.setup.ids().collect::<ServerSet>();
+        if all.subsets().into_iter().skip(1).any(|heard| erasing(heard) != erased) {
+            return Some(FieldUse::Read);
+        }
+
         let remembers = |step: Stepped| {
             step.state.role.leader().is_some_and(|leader| !leader.recently_heard.is_empty())
         };
-        let why = if all.subsets().into_iter().skip(1).any(|heard| erasing(heard) != erased) {
-            format!("the step `{action}` reads `recently_heard`")
-        } else if step(all, Input::ElectionTimeout).is_some_and(remembers) {
-            "the election timeout of a leader does not clear `recently_heard`".to_owned()
-        } else {
-            return true;
-        };
+        step(all, Input::ElectionTimeout).is_some_and(remembers).then_some(FieldUse::KeptAtTimeout)
+    }
+}
 
-        self.scope.contradict(Contradiction::new(Assumption::DeadFields, why));
-        false
+/// A reason why `recently_heard` is not dead.
+enum FieldUse {
+    Read,
+    KeptAtTimeout,
+}
+
+/// Sets `recently_heard`, if the server leads.
+pub(super) fn set_heard(state: &mut State, heard: ServerSet) {
+    if let Role::Leader(leader) = &mut state.role {
+        leader.recently_heard = heard;
     }
 }
