@@ -33,12 +33,18 @@ fn a_situation_is_listed_until_the_bounds_allow_it() {
         ("heartbeats", "--servers 2 --heartbeats 1"),
         ("duplicates", "--servers 2 --duplicates 1"),
         ("duplicates", "--servers 2 --network facts"),
+        ("partial syncs", "--servers 2 --sync any-prefix"),
+        ("partial syncs", "--servers 2 --sync one-write"),
         ("membership changes", "--servers 2 --changes 1"),
         ("membership changes", "--servers 2 --voters 1 --changes 1 --requested-changes operators"),
     ] {
         assert!(all.contains(situation), "{situation}: {all}");
         assert!(!not_seen(options).contains(situation), "{situation}: {options}");
     }
+
+    assert!(not_seen("--servers 2 --sync at-once").contains("partial syncs, batched syncs"));
+    assert!(not_seen("--servers 2 --sync one-write").contains("batched syncs"));
+    assert!(!not_seen("--servers 2 --sync any-prefix").contains("syncs"));
 
     // Servers take snapshots, but no follower needs one.
     assert!(not_seen("--servers 2 --snapshots at-once").contains("InstallSnapshot"));

@@ -4,7 +4,7 @@
 //! Raft, but holds in a model with one term. So the report names the well-known situations that
 //! occurred in no run. It derives them from the goals that the search has reached, because bounds
 //! that seem to allow a situation may still be too small for it. The features that the bounds
-//! switch off follow. The names are short, so that all of them fit into two lines. No model
+//! switch off follow. The names are short, so that all of them fit into three lines. No model
 //! retries a command, which the report adds for the formulas that could tell the difference.
 
 use quorate_cluster::{NetworkKind, Snapshots, SyncGranularity};
@@ -40,12 +40,16 @@ const MEMBERSHIP_CHANGES: &[&str] = &[
 
 /// Returns what real clusters have, but these bounds switch off.
 fn features_off(bounds: &Bounds) -> Vec<&'static str> {
+    let sync = bounds.sync;
     let features = [
         ("Pre-Vote", bounds.pre_vote),
         ("CheckQuorum", bounds.leader_timeouts),
         ("transfers", bounds.transfers > 0),
         ("heartbeats", bounds.heartbeats > 0),
         ("duplicates", bounds.duplicates > 0 || bounds.network == NetworkKind::Facts),
+        // A real disk may finish any prefix of the pending writes.
+        ("partial syncs", matches!(sync, SyncGranularity::AnyPrefix | SyncGranularity::OneWrite)),
+        ("batched syncs", matches!(sync, SyncGranularity::AnyPrefix | SyncGranularity::WholeQueue)),
     ];
     features.into_iter().filter(|(_, is_on)| !is_on).map(|(name, _)| name).collect()
 }
@@ -75,6 +79,11 @@ pub(crate) fn excluded_by(bounds: &Bounds) -> Vec<String> {
     ];
     let absent = situations.into_iter().filter(|(_, is_allowed)| !is_allowed).map(|(name, _)| name);
     excluded.extend(absent.chain(features_off(bounds)).map(str::to_owned));
+
+    // A model numbers the requests of the whole run. A real server numbers its own, from each start.
+    if bounds.commands > 0 || bounds.reads > 0 {
+        excluded.push("other request ids".to_owned());
+    }
     excluded
 }
 
@@ -124,9 +133,9 @@ fn each_situation_names_existing_goals() {
 }
 
 #[test]
-fn the_longest_list_fits_into_two_lines() {
+fn the_longest_list_fits_into_three_lines() {
     let mut all = SITUATIONS.map(|(words, _)| words).to_vec();
     all.extend(features_off(&Bounds::LEAST));
     let row = crate::cli::shell::text::labelled("not seen", 10, &all.join(", "));
-    assert_eq!(row.lines().count(), 2, "{row}");
+    assert_eq!(row.lines().count(), 3, "{row}");
 }

@@ -85,6 +85,16 @@ const VERDICTS: &[(&str, &str, i32, &str)] = &[
         1,
         "VIOLATED ElectionSafety",
     ),
+    // Symmetry and the dead field each hide it from a test of the other alone.
+    (
+        "read_after_recent_replies_at_n3",
+        "check small --max-term 2 --commands 0 --crashes 0 --sync at-once --reads 1 --elections 2 \
+         --search product",
+        1,
+        "VIOLATED ReadNeverStale",
+    ),
+    // It needs a sync that finishes only some of the pending writes.
+    ("assume_vote_is_durable_with_its_term", "check small-cluster", 1, "VIOLATED VoteOnce"),
     (
         "omit_acknowledgement_after_sync",
         "check small-cluster",
