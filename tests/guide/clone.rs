@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
-/// The variables with which cargo describes the package under test. Some build scripts watch them,
-/// and the command words its hints by them.
-const PACKAGE_VARIABLES: [&str; 2] = ["CARGO_PKG_", "CARGO_MANIFEST_"];
+/// The variables with which cargo describes the package under test. Build scripts watch them, so a
+/// build would invalidate that of the tests. The command also words its hints by them.
+const PACKAGE_VARIABLES: [&str; 3] = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"];
 
 /// Makes a folder a repository with one commit, whatever the user's settings for git are.
 const COMMIT: &str = "export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 && \
