@@ -25,7 +25,6 @@ use quorate_cluster::{Effects, Envelope, Permute, State, step_core};
 use quorate_core::{Input, ServerSet};
 use quorate_specification::assumptions::SymmetryTest;
 use quorate_specification::guarded;
-use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::mem;
 
@@ -83,38 +82,38 @@ impl FastModel {
         case: &(State, BTreeSet<Envelope>),
         symmetry: Option<&SymmetryTest>,
     ) -> Result<(), Contradiction> {
-        let steps = &self.steps;
-        let (state, _) = case;
-        let erases_field = steps.parts.forgets_recently_heard && state.role.is_leader();
-        let all = steps.parts.setup.ids().collect::<ServerSet>();
-        let mut other_values = if erases_field { all.subsets() } else { Vec::new() };
-        other_values.retain(|heard| !heard.is_empty());
-
-        let reads_field = Cell::new(false);
-        let replies = |(state, messages): (State, BTreeSet<Envelope>)| {
-            let erased = self.all_ignored(&state, None, &messages);
-            let differs = |heard| self.all_ignored(&state, Some(heard), &messages) != erased;
-            if other_values.iter().copied().any(differs) {
-                reads_field.set(true);
-            }
-            erased
-        };
-
-        // A test of symmetry calls `replies` under each renaming, and records its own failure.
-        let describe = || format!("{} does not ignore the same outdated messages", state.id);
-        match symmetry {
-            Some(test) if !test.commutes(case, &replies, &describe) => {
-                return Err(Contradiction::new(Assumption::Symmetry, describe()));
-            }
-            None if erases_field => drop(replies(case.clone())),
-            _ => {}
+        if symmetry.is_some_and(|test| test.has_passed(case)) {
+            return Ok(());
         }
 
-        if reads_field.get() {
+        let (state, messages) = case;
+        if !self.ignores_dead_field_in(state, messages) {
             let why = "a leader reads `recently_heard` when it gets an outdated message";
             return Err(Contradiction::new(Assumption::DeadFields, why));
         }
+
+        let reaction = |(state, messages): (State, BTreeSet<Envelope>)| {
+            let replies = self.all_ignored(&state, None, &messages);
+            (replies, self.ignores_dead_field_in(&state, &messages))
+        };
+        let describe = || format!("{} does not ignore the same outdated messages", state.id);
+        if symmetry.is_some_and(|test| !test.commutes(case, &reaction, &describe)) {
+            return Err(Contradiction::new(Assumption::Symmetry, describe()));
+        }
         Ok(())
+    }
+
+    /// Returns whether a server reacts to some messages alike for each value of the dead field.
+    fn ignores_dead_field_in(&self, state: &State, messages: &BTreeSet<Envelope>) -> bool {
+        let parts = &self.steps.parts;
+        if !parts.forgets_recently_heard || !state.role.is_leader() {
+            return true;
+        }
+
+        let erased = self.all_ignored(state, None, messages);
+        let all = parts.setup.ids().collect::<ServerSet>();
+        let mut other_values = all.subsets().into_iter().skip(1);
+        other_values.all(|heard| self.all_ignored(state, Some(heard), messages) == erased)
     }
 
     /// Returns each reply to some messages together with its message, if none has another effect at
