@@ -1,5 +1,5 @@
-# The steps of `.ci/run` that run the full server. `server` passes if all jobs of `tiers` do. `macos` runs the test command.
-# A fork that leaves the server out deletes this file.
+# The steps of `.ci/run` that test only the full server. `server` passes if all jobs of `tiers` do. `macos` runs the test command.
+# A fork that does not test the server deletes this file. It keeps the folders of the server, which cargo needs.
 name: server
 
 on:
@@ -31,11 +31,9 @@ jobs:
           - name: test command with the server
             first-tier: true
             second-tier: [without-proc]
-          - name: separate builds of the server
-            second-tier: [loom, job-queue, mutations]
-          - name: slow tests and clients
-            second-tier: [tests, servers, examples, seeds, small-disk, machines, redis, redis-tools, redis-py, ioredis,
-              transcripts, alerts, installation]
+          - name: clients and embedding
+            second-tier: [servers, examples, job-queue, seeds, small-disk, machines, redis, redis-tools, redis-py,
+              ioredis, transcripts, alerts, installation]
     env:
       CARGO_INCREMENTAL: 0
     runs-on: ubuntu-24.04

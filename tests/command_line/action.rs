@@ -33,7 +33,7 @@ fn run_step(session: &Session, inputs: &[(&str, &str)], stop: Option<Signal>) ->
     let mut bash = Command::new("bash");
     bash.args(["-eo", "pipefail", "-c", script]).current_dir(&session.directory);
     bash.env("PROGRAM", quorate().get_program());
-    for input in ["budget", "property", "rounds", "incomplete"] {
+    for input in ["budget", "property", "rounds", "exhaust", "incomplete"] {
         bash.env(input.to_uppercase(), default_of(input));
     }
     bash.envs([("JUNIT", "junit.xml"), ("PAGE", "page.html")]).envs(inputs.iter().copied());
@@ -98,6 +98,7 @@ fn end_to_end_runs_seven_rounds_by_default() {
     let cases = [
         (("ROUNDS", ""), " --rounds 7 "),
         (("ROUNDS", "2"), " --rounds 2 "),
+        (("EXHAUST", "true"), " --exhaust --rounds 7 "),
         (("INCOMPLETE", "allow"), " --allow-timeout "),
     ];
     for (input, option) in cases {
@@ -105,6 +106,14 @@ fn end_to_end_runs_seven_rounds_by_default() {
         let (_, arguments) = run_step(&session, &inputs, None);
         assert!(arguments.ends_with(&format!("end-to-end{option}--threads 1\n")), "{arguments}");
     }
+}
+
+#[test]
+fn a_misspelt_promise_fails_the_job() {
+    let session = Session::new("action_exhaust");
+    let inputs = [("PROGRAM", "echo"), ("PROPERTY", "end-to-end"), ("EXHAUST", "yes")];
+    let (code, output) = run_step(&session, &inputs, None);
+    assert!(code == 64 && output.contains("expected true or false"), "{output}");
 }
 
 #[test]

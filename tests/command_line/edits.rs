@@ -1,9 +1,11 @@
 //! The commands with which a user judges an edit of the core. The step `edits` runs them on real edits.
 
 use crate::session::{Run, Session, next_commands, quorate};
+use quorate_support::{Signal, signal};
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 fn run_in(directory: &Path, mut command: Command, line: &str) -> Run {
     command.args(line.split(' ')).current_dir(directory);
@@ -60,6 +62,47 @@ fn rounds_that_cannot_run_never_pass() {
     let line = "ci --property end-to-end --rounds 1 --budget 1ms";
     assert_eq!(run_in(&session.directory, quorate(), line).code, Some(2));
     session.must_refuse(&["ci --property end-to-end --rounds 0", "ci --rounds 1"]);
+}
+
+#[test]
+fn a_gate_that_is_stopped_never_passes_and_names_the_rounds_that_have_ended() {
+    let session = Session::new("edits_gate");
+    let mut command = quorate();
+    command.args("ci --property end-to-end --rounds 1 --exhaust --threads 2".split(' '));
+    command.current_dir(&session.directory).stdout(Stdio::piped());
+    let mut gate = command.spawn().expect("the command was built");
+
+    let mut report = String::new();
+    for line in BufReader::new(gate.stdout.take().unwrap()).lines().map(Result::unwrap) {
+        // This is the last row of the round.
+        if line.starts_with("rare-inputs-5/seed-1 ") {
+            signal(Signal::TERM, gate.id());
+        }
+        report += &format!("{line}\n");
+    }
+
+    assert_eq!(gate.wait().unwrap().code(), Some(2), "{report}");
+    let next = "  next       quorate ci --property end-to-end --threads 2 --rounds 1\n";
+    for expected in ["\nINCOMPLETE: no violation found", " of 161 are exhausted", next] {
+        assert!(report.contains(expected), "{expected}: {report}");
+    }
+}
+
+#[test]
+fn a_promise_that_cannot_be_kept_is_refused_with_a_remedy() {
+    let mut session = Session::new("edits_no_promise");
+    session.write("mine.tla", "Mine == TRUE");
+    for (line, remedy) in [
+        ("ci --exhaust", "ci --exhaust --property end-to-end --rounds 7"),
+        (
+            "ci --property end-to-end --rounds 7 --exhaust --invariant mine.tla",
+            "ci --property end-to-end --rounds 7 --invariant mine.tla",
+        ),
+    ] {
+        let run = session.run(line);
+        run.must_fail(64);
+        assert!(run.stderr.ends_with(&format!("; try quorate {remedy}\n")), "{}", run.stderr);
+    }
 }
 
 #[test]

@@ -25,7 +25,7 @@ use std::process::Command;
 use std::{fs, io};
 
 /// The ways in which a page calls the program.
-const PROGRAMS: [&str; 3] = ["quorate ", "cargo quorate ", "cargo run --release -- "];
+const PROGRAMS: [&str; 2] = ["quorate ", "cargo quorate "];
 
 /// The line with which a terminal shows Ctrl-C.
 const INTERRUPT: &str = "^C";

@@ -31,19 +31,17 @@ use Expected::{Exits, Serves};
 
 const FIRST_CHECK: &str = "cargo quorate check leader-change";
 
-const GATE: &str = "cargo run --profile edit-optimised --no-default-features -- \
-                    ci --property end-to-end --rounds 1";
+const GATE: &str = "cargo gate";
 
 /// The commands for the unchanged core.
-const BEFORE_THE_EDIT: [(&str, Expected); 12] = [
+const BEFORE_THE_EDIT: [(&str, Expected); 11] = [
     ("cargo thin-model failover", Exits(0, "EXHAUSTED")),
     (FIRST_CHECK, Exits(0, "EXHAUSTED")),
     ("cargo quorate", Exits(0, "Usage: ")),
     ("cargo quorate explore", Serves("http://127.0.0.1:")),
     ("cargo quorate check leader-change --invariant leaders.tla", Exits(1, "VIOLATED OneLeader")),
-    ("cargo run --release --", Exits(0, "Usage: ")),
-    ("cargo run --release -- check small-cluster", Exits(0, "SAFE")),
-    (GATE, Exits(0, "PASSED 1 round")),
+    ("cargo quorate check small-cluster", Exits(0, "SAFE")),
+    (GATE, Exits(0, "PASSED 7 rounds")),
     ("cargo thin init n1.log n2.log n3.log", Exits(0, "")),
     ("cargo prove-core", Exits(0, "PROVED")),
     ("cargo run -- cluster", Serves(" leads in term ")),

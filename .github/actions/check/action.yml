@@ -10,8 +10,11 @@ inputs:
   rounds:
     description: With end-to-end, the number of rounds that must all run within the budget; 7 if it is empty, unless incomplete is allow
     default: ""
+  exhaust:
+    description: With end-to-end, whether small-cluster and each pair of features on three servers are searched to the end after the rounds (true), as by cargo gate
+    default: "false"
   incomplete:
-    description: Whether checks that do not fit into the budget fail the job (fail) or are warnings (allow); with rounds they always fail it
+    description: Whether checks that do not fit into the budget fail the job (fail) or are warnings (allow); with rounds or exhaust they always fail it
     default: fail
   artifact:
     description: Name of the artifact with the counterexample; each job of a run needs its own
@@ -71,6 +74,7 @@ runs:
         BUDGET: ${{ inputs.budget }}
         PROPERTY: ${{ inputs.property }}
         ROUNDS: ${{ inputs.rounds }}
+        EXHAUST: ${{ inputs.exhaust }}
         INCOMPLETE: ${{ inputs.incomplete }}
         JUNIT: ${{ runner.temp }}/quorate.xml
         PAGE: ${{ runner.temp }}/counterexample.html
@@ -78,6 +82,11 @@ runs:
         echo "junit=$JUNIT" >> "$GITHUB_OUTPUT"
         options=(--budget "$BUDGET" --junit "$JUNIT" --html "$PAGE")
         if [ "$PROPERTY" != all ]; then options+=(--property "$PROPERTY"); fi
+        case "$EXHAUST" in
+          true) options+=(--exhaust); ROUNDS=${ROUNDS:-7} ;;
+          false) ;;
+          *) echo "::error::exhaust: expected true or false"; exit 64 ;;
+        esac
         if [ -n "$ROUNDS" ]; then
           options+=(--rounds "$ROUNDS")
         elif [ "$INCOMPLETE" = allow ]; then

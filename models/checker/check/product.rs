@@ -202,13 +202,16 @@ impl ProductCheck<'_> {
     fn confirm_pass(&mut self, outcome: &mut CheckOutcome, product: &mut ProductOutcome) {
         let report = &mut outcome.report;
         if let Some(story) = self.story {
-            let Some(goals) = story.replay_within(self.scope) else {
-                report.verdict = Verdict::Vacuous;
-                report.missing = vec![story.name];
-                return;
-            };
+            match story.replay_within(self.scope) {
+                Ok(goals) => product.witnessed = goals,
+                Err(why) => {
+                    report.verdict = Verdict::Vacuous;
+                    report.missing = vec![story.name];
+                    product.story_error = Some(why);
+                    return;
+                }
+            }
             product.story = Some(story.name);
-            product.witnessed = goals;
         }
 
         // An exact search has goals of its own, and has left the groups unfinished.

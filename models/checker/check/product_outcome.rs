@@ -23,6 +23,8 @@ pub struct ProductOutcome {
     pub suspicion: Option<&'static str>,
     /// The story of a named model, if it has replayed within the bounds.
     pub story: Option<&'static str>,
+    /// Why that story does not replay. The report then names it as `missing`.
+    pub story_error: Option<String>,
     /// The recorded counts, if they differ from the found ones.
     pub changed_from: Option<ProductCounts>,
     /// Some goals that real runs reach. They show that the properties could have failed.

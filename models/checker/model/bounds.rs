@@ -39,7 +39,8 @@ pub struct Bounds {
     /// The number of commands that clients propose. A plain refusal by a server that does not lead is
     /// free, here and in the budgets of reads and heartbeats.
     pub commands: u64,
-    /// The number of reads that clients issue.
+    /// The number of reads that clients issue. Two can wait at a leader at once. Of three or more,
+    /// all but one can.
     pub reads: u64,
     /// The number of messages that arrive twice.
     pub duplicates: u64,
@@ -338,8 +339,13 @@ impl Bounds {
             // A leader refuses a command only while it has applied nothing. Simulations have
             // smaller values.
             max_uncommitted: self.max_log,
-            // One less than the number of reads, so that a leader can refuse the last one.
-            max_reads: size(self.reads.saturating_sub(1).max(1)),
+            max_reads: size(match self.reads {
+                0 | 1 => 1,
+                // A bug in the sharing of rounds needs two reads that wait at once.
+                2 => 2,
+                // A leader can also refuse the last one.
+                reads => reads - 1,
+            }),
             commit_notice: self.commit_notice,
             // Safety does not depend on this rule, and with it there would be fewer changes.
             careful_changes: false,

@@ -6,7 +6,7 @@
 
 use crate::model::assumptions::Scope;
 use crate::{PlainModel, SearchStatus, Stopper};
-use quorate_specification::{ASSERTIONS, Scenario, reachability, replay};
+use quorate_specification::{ASSERTIONS, Scenario, actions_of, reachability};
 use stateright::Model;
 
 /// A scenario of `tests/scenarios`, with the goals that it must reach.
@@ -35,30 +35,38 @@ pub(super) fn of(model: &str, goals: &'static [&'static str]) -> Option<Story> {
 }
 
 impl Story {
-    /// Returns all goals that the story reaches, if it is a run of the plain model within this scope,
-    /// meets its own expectations, and reaches the required goals.
-    pub(crate) fn replay_within(&self, scope: &Scope) -> Option<Vec<&'static str>> {
-        let scenario = Scenario::parse(self.text).ok()?;
-        let run = replay(&scenario).ok()?;
-        if scenario.setup() != scope.bounds.setup() || run.as_expected().is_err() {
-            return None;
+    /// Returns all goals that the story reaches. It judges no property, because the search does that
+    /// for those that the user has selected.
+    ///
+    /// # Errors
+    /// Says why the story is no run of the plain model within this scope, or names a required goal
+    /// that it misses.
+    pub(crate) fn replay_within(&self, scope: &Scope) -> Result<Vec<&'static str>, String> {
+        let scenario = Scenario::parse(self.text).map_err(|error| error.to_string())?;
+        let actions = actions_of(&scenario).map_err(|error| error.to_string())?;
+        if scenario.setup() != scope.bounds.setup() {
+            return Err("its line `setting` differs from the model".to_owned());
         }
 
         let status = SearchStatus::new(Stopper::default());
         let model = PlainModel::new(scope.bounds, Some(ASSERTIONS), status).in_scope(scope);
         let mut state = model.init_states().remove(0);
-        for performed in run.performed {
+        for action in actions {
+            let beyond_bounds = format!("`{action}` is beyond the bounds of the model");
             let mut enabled = Vec::new();
             model.actions(&state, &mut enabled);
-            if !enabled.contains(&performed.action) {
-                return None;
+            if !enabled.contains(&action) {
+                return Err(beyond_bounds);
             }
-            state = model.next_state(&state, performed.action)?;
+            state = model.next_state(&state, action).ok_or(beyond_bounds)?;
         }
 
         let reached = reachability::in_set(model.status().reached_goals());
         let reached = Vec::from_iter(reached.map(|goal| goal.name));
-        self.goals.iter().all(|goal| reached.contains(goal)).then_some(reached)
+        match self.goals.iter().find(|goal| !reached.contains(goal)) {
+            Some(goal) => Err(format!("it does not reach the goal {goal}")),
+            None => Ok(reached),
+        }
     }
 }
 
@@ -74,9 +82,14 @@ mod tests {
         assert_eq!(models.len(), 2);
 
         for (model, story) in models {
-            let replays = |story: Story, bounds| story.replay_within(&Scope::new(bounds)).is_some();
+            let replays = |story: Story, bounds| story.replay_within(&Scope::new(bounds)).is_ok();
             let bounds = model.bounds;
             assert!(replays(story, bounds), "{}", model.name);
+
+            // The report says that the recorded states may be deleted.
+            let actions = story.text.lines().filter(|line| !line.trim_start().starts_with('|'));
+            let text = Vec::from_iter(actions).join("\n").leak();
+            assert!(replays(Story { text, ..story }, bounds), "{}", model.name);
 
             for smaller in [
                 Bounds { max_term: 1, ..bounds },
@@ -88,7 +101,9 @@ mod tests {
             ] {
                 assert!(!replays(story, smaller), "{smaller:?}");
             }
-            assert!(!replays(Story { goals: &["snapshot_made"], ..story }, bounds));
+            let unreached = Story { goals: &["snapshot_made"], ..story };
+            let why = unreached.replay_within(&Scope::new(bounds)).unwrap_err();
+            assert_eq!(why, "it does not reach the goal snapshot_made");
         }
     }
 }

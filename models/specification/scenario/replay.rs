@@ -110,6 +110,16 @@ pub(crate) fn all_actions(
     run(scenario, false).map(|run| (run.performed, run.liveness))
 }
 
+/// Returns the actions of a scenario, whatever properties they violate.
+///
+/// # Errors
+/// Returns the first line that is impossible, unless a violation comes before it.
+#[doc(hidden)]
+pub fn actions_of(scenario: &Scenario) -> Result<Vec<Action>, ScenarioError> {
+    let (performed, _) = all_actions(scenario)?;
+    Ok(performed.into_iter().map(|performed| performed.action).collect())
+}
+
 fn run(scenario: &Scenario, stops: bool) -> Result<Run, ScenarioError> {
     let checked = CheckedCluster::begin(scenario);
     let start = checked.check_start().err();

@@ -4,7 +4,6 @@
 //! search checks the end-to-end properties alone.
 
 use crate::cli::report::stale_read::Harm;
-use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::{grouped, labelled};
 use crate::cli::shell::values::one_of;
 use quorate_models::{
@@ -142,15 +141,6 @@ impl EndToEnd {
             "stopped_by": stopped_by,
         })
     }
-}
-
-/// The cargo command that gets from an edit to the verdict of `ci --property end-to-end` soonest.
-pub(crate) const QUICKEST_BUILD: &str =
-    "cargo run --profile edit-optimised --no-default-features --";
-
-/// Returns the command that judges an edit of the protocol.
-pub(crate) fn command() -> String {
-    format!("{QUORATE} ci --property {END_TO_END}")
 }
 
 /// Returns the line of a report that has this verdict.

@@ -93,6 +93,18 @@ pub(crate) fn repeated_rows(contradictions: &[Contradiction], width: usize) -> S
     contradictions.iter().map(row).collect()
 }
 
+/// Says why the story of a model no longer replays, and how to update it, if that is so.
+pub(crate) fn outdated_story(outcome: &CheckOutcome) -> Option<String> {
+    let why = outcome.product.as_ref()?.story_error.as_ref()?;
+    let story = outcome.report.missing.first()?;
+    Some(format!(
+        "tests/scenarios/{story}.txt must show that the model is not vacuous, and fails: {why}. Edit it \
+         until it is a run of your core. You may delete its lines that begin with `|`, which only \
+         record states. If your variant cannot reach a goal, remove that goal from the model in \
+         models/checker/named/list.rs."
+    ))
+}
+
 /// Returns the last lines. They are not wrapped, so that commands can be pasted.
 pub(crate) fn next(commands: &[String]) -> String {
     let labels = std::iter::once("next").chain(std::iter::repeat(""));

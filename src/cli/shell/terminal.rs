@@ -125,9 +125,13 @@ pub(crate) fn coloured(verdict: &str, colour: Colour) -> String {
 /// The time after which a command that computes in an unoptimised build prints [`BUILD_HINT`].
 const BUILD_HINT_AFTER: Duration = Duration::from_secs(20);
 
-/// Says how to get a build that searches at full speed.
+/// Says how to get an optimised build of the checker.
 pub(crate) const BUILD_HINT: &str = "this build is not optimised, so it searches much more \
-    slowly than a release build; for long runs, try cargo run --release -- with the same arguments";
+    slowly; for long runs, try cargo quorate with the same arguments";
+
+/// The same for a command that needs the servers, which `cargo quorate` leaves out.
+const BUILD_HINT_WITH_SERVERS: &str = "this build is not optimised, so it runs much more slowly; \
+    for long runs, try cargo run --release -- with the same arguments";
 
 /// The progress of a long command: one line that is rewritten on a terminal, and a line every ten
 /// seconds elsewhere.
@@ -135,14 +139,19 @@ pub(crate) struct ProgressLine {
     is_terminal: bool,
     last: Option<Duration>,
     is_written: bool,
-    /// Whether an optimised build would do the work faster.
-    is_slow_build: bool,
+    /// Names the build that would do the work faster than an unoptimised one.
+    hint: Option<&'static str>,
 }
 
 impl ProgressLine {
     /// Creates the progress line of a computation. It first appears after the usual interval.
     pub(crate) fn new() -> ProgressLine {
-        ProgressLine { is_slow_build: !quorate_models::IS_OPTIMISED, ..ProgressLine::waiting() }
+        ProgressLine { hint: Some(BUILD_HINT), ..ProgressLine::waiting() }
+    }
+
+    /// Like [`ProgressLine::new`], for a computation that needs the servers.
+    pub(crate) fn with_servers() -> ProgressLine {
+        ProgressLine { hint: Some(BUILD_HINT_WITH_SERVERS), ..ProgressLine::waiting() }
     }
 
     /// Like [`ProgressLine::new`], for a command that waits for other programs.
@@ -153,12 +162,12 @@ impl ProgressLine {
     /// Creates a progress line that appears as soon as there is something to show.
     pub(crate) fn at_once() -> ProgressLine {
         let is_terminal = io::stderr().is_terminal();
-        ProgressLine { is_terminal, last: None, is_written: false, is_slow_build: false }
+        ProgressLine { is_terminal, last: None, is_written: false, hint: None }
     }
 
-    /// Returns the advice to use a release build, if it is due.
+    /// Returns the advice to use an optimised build, if it is due.
     fn build_hint(&self, elapsed: Duration) -> Option<&'static str> {
-        (self.is_slow_build && elapsed >= BUILD_HINT_AFTER).then_some(BUILD_HINT)
+        if quorate_models::IS_OPTIMISED || elapsed < BUILD_HINT_AFTER { None } else { self.hint }
     }
 
     /// Writes the line if the last one is old enough.
@@ -198,7 +207,7 @@ impl ProgressLine {
 }
 
 #[test]
-fn only_a_long_computation_in_an_unoptimised_build_suggests_a_release_build() {
+fn only_a_long_computation_in_an_unoptimised_build_suggests_another_build() {
     let expected = (!quorate_models::IS_OPTIMISED).then_some(BUILD_HINT);
     assert_eq!(ProgressLine::new().build_hint(BUILD_HINT_AFTER), expected);
     assert_eq!(ProgressLine::new().build_hint(BUILD_HINT_AFTER / 2), None);

@@ -17,11 +17,11 @@ mod simulate;
 #[cfg(feature = "servers")]
 mod simulate_servers;
 
-use crate::cli::report::end_to_end;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::compiled_core::{self, OnDifference};
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::files::Files;
+use crate::cli::shell::invocation::IN_A_CLONE;
 use explore::FetchStatus;
 
 /// A subcommand that checks something or shows a run.
@@ -53,11 +53,8 @@ impl VerifyCommand {
             | VerifyCommand::Show(_)
             | VerifyCommand::Simulate(_)
             | VerifyCommand::Replay(_)
-            | VerifyCommand::Inductive(_) => Some("cargo quorate"),
-            VerifyCommand::Ci(arguments) if arguments.property.is_end_to_end() => {
-                Some(end_to_end::QUICKEST_BUILD)
-            }
-            VerifyCommand::Ci(_) => Some("cargo run --release --"),
+            | VerifyCommand::Inductive(_)
+            | VerifyCommand::Ci(_) => Some(IN_A_CLONE),
             #[cfg(feature = "servers")]
             VerifyCommand::SimulateServers(_) => Some("cargo run --release --"),
             // An audit needs the core of the recorded servers, wherever it runs.

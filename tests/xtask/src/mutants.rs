@@ -71,7 +71,7 @@ struct Builds {
     copies: &'static [[&'static str; 2]],
 }
 
-/// The searches of the [`SAMPLE`] are short, so it is built as by `cargo quorate`.
+/// The searches of the [`SAMPLE`] are short, so its build is not optimised.
 const SAMPLE_BUILDS: Builds =
     Builds { folder: "sample", profile: "edit", copies: &[["edit", "build/edit"]] };
 
@@ -156,7 +156,7 @@ pub(crate) fn run_variants(passed: &Passed) -> Tally {
 pub(crate) fn judge_sample() -> Tally {
     let judged = Runner::new(&SAMPLE_BUILDS).and_then(|runner| {
         let file = workspace_root().join(VARIANTS).join(format!("{}.patch", edits::SAMPLE));
-        runner.judge(Some(&patch::read(&file)?), |judge| judge.refutes())
+        runner.judge(Some(&patch::read(&file)?), |judge| judge.refutes(edits::SAMPLE))
     });
     tally_of(edits::SAMPLE, judged.map(drop))
 }
@@ -185,7 +185,7 @@ fn try_judge_all(passed: &Passed) -> Result<Tally, String> {
                         if patch.name == edits::SKIPS_TERMS {
                             judge.covers_skipped_terms()?;
                         }
-                        judge.refutes()
+                        judge.refutes(&patch.name)
                     });
                     tally_of(&part, time.map(|time| times.push((time, patch.name.as_str()))))
                 }));

@@ -105,7 +105,7 @@ const REACHED: &[(Bounds, &[&str])] = &[
         Bounds { commands: 2, leader_timeouts: true, ..ONE },
         &["command_committed", "write_done", "write_unknown", "write_busy"],
     ),
-    (Bounds { reads: 2, ..ONE }, &["read_served", "read_busy", "read_before_noop"]),
+    (Bounds { reads: 3, ..ONE }, &["read_served", "read_busy", "read_before_noop"]),
     (
         Bounds { max_log: 1, reads: 1, sync: SyncGranularity::Immediate, ..TWO },
         &[

@@ -7,6 +7,7 @@ mod digest;
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
+use crate::cli::shell::invocation::{IN_A_CLONE, WITHOUT_ALIAS};
 use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::shown;
 use std::env;
@@ -57,7 +58,7 @@ fn remedy(rebuild: &str, depth: usize) -> String {
     if depth > 0 {
         // Cargo would choose the package of the working directory, and an alias takes no options.
         command = command
-            .replace("cargo quorate", "cargo run --profile edit --no-default-features --")
+            .replace(IN_A_CLONE, WITHOUT_ALIAS)
             .replace("cargo run", &format!("cargo run --manifest-path {root}Cargo.toml"));
     }
 

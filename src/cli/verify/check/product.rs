@@ -122,7 +122,8 @@ impl Finished<'_> {
             Some(story) => {
                 format!("none are searched; the story {story} stays within these bounds")
             }
-            None => "none are searched".to_owned(),
+            None => search::outdated_story(&self.outcome)
+                .unwrap_or_else(|| "none are searched".to_owned()),
         };
         line("groups", &format!("{groups}; {reach}"))
             + &line("goals", &goals)

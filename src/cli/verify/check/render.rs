@@ -7,7 +7,7 @@ use crate::cli::report::search::{
 };
 use crate::cli::report::{coverage, diagram, formulas, invariants, page};
 use crate::cli::shell::command_line::CommandLine;
-use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::invocation::{QUORATE, gate};
 use crate::cli::shell::memory::process_limit;
 use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
@@ -429,7 +429,7 @@ impl Finished<'_> {
         let with = |option: &str, value: &str| self.line.with(option, value).to_string();
         let saved = Path::new(COUNTEREXAMPLE);
         vec![match (&self.outcome.report.verdict, &self.arguments.save) {
-            (Verdict::CountChanged(_), _) => end_to_end::command(),
+            (Verdict::CountChanged(_), _) => gate(),
             (Verdict::Exhausted, _) => self.after_pass(),
             (Verdict::Violated(_), Some(file)) => page::explore_command(file),
             (Verdict::Violated(_), None) => {

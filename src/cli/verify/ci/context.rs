@@ -6,6 +6,7 @@ use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::verify::ci::outcome::{NotRun, Outcome};
 use quorate_models::{StopReason, Stopper};
 use quorate_specification::custom::Properties;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -57,7 +58,10 @@ pub(crate) struct Context {
     pub(crate) custom: Properties,
     pub(crate) option: String,
     pub(crate) stopper: Stopper,
-    line: Mutex<ProgressLine>,
+    /// The work so far, as in [`Outcome::states`].
+    states: AtomicU64,
+    /// `None` if another thread shows the progress.
+    line: Option<Mutex<ProgressLine>>,
 }
 
 impl Context {
@@ -68,7 +72,6 @@ impl Context {
         request: &Request,
         stopper: &Stopper,
     ) -> Context {
-        let (stopper, line) = (stopper.follow_up(), Mutex::new(ProgressLine::new()));
         let Request { threads, custom, option } = request.clone();
         Context {
             name: name.into(),
@@ -78,27 +81,46 @@ impl Context {
             threads,
             custom,
             option,
-            stopper,
-            line,
+            stopper: stopper.follow_up(),
+            states: AtomicU64::new(0),
+            line: Some(Mutex::new(ProgressLine::new())),
         }
+    }
+
+    /// Leaves the progress line to a thread that calls [`Context::show_progress`].
+    pub(crate) fn without_line(self) -> Context {
+        Context { line: None, ..self }
     }
 
     /// Shows the progress, and stops the check at its time limit or after an interrupt.
     pub(crate) fn watch(&self, states: u64) {
-        let elapsed = self.begun.elapsed();
         if self.stopper.is_interrupted() {
             self.stopper.stop(StopReason::Interrupted);
         }
-        if elapsed >= self.limit {
+        if self.begun.elapsed() >= self.limit {
             self.stopper.stop(StopReason::Time(self.limit));
         }
-        let mut line = self.line.lock().unwrap_or_else(PoisonError::into_inner);
-        line.show(elapsed, || format!("{}: {}, {}", self.name, grouped(states), seconds(elapsed)));
+
+        self.states.store(states, Ordering::Relaxed);
+        if let Some(line) = &self.line {
+            self.show_progress(&mut line.lock().unwrap_or_else(PoisonError::into_inner), "");
+        }
+    }
+
+    /// Writes the name of the check, its work, its time and a remark to a progress line.
+    pub(crate) fn show_progress(&self, line: &mut ProgressLine, remark: &str) {
+        let elapsed = self.begun.elapsed();
+        let states = self.states.load(Ordering::Relaxed);
+        line.show(elapsed, || {
+            format!("{}: {}, {}{remark}", self.name, grouped(states), seconds(elapsed))
+        });
     }
 
     /// Removes the progress line.
     pub(crate) fn end_line(&self) {
-        self.line.lock().unwrap_or_else(PoisonError::into_inner).end();
+        if let Some(line) = &self.line {
+            line.lock().unwrap_or_else(PoisonError::into_inner).end();
+        }
     }
 
     /// Ends the check, and gives its outcome a name and a time.

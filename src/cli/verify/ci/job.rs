@@ -1,6 +1,6 @@
 //! The checks that `quorate ci` runs, and their order.
 
-use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::invocation::{QUORATE, with_servers};
 use crate::cli::shell::text::labelled;
 use crate::cli::verify::ci::context::{Context, Request};
 use crate::cli::verify::ci::model;
@@ -106,11 +106,17 @@ const LIVENESS: [(&str, u64, &str); 5] = [
     ("live-medium", 5_000, "shipped-medium --convergence down"),
 ];
 
-/// Returns the row of a report that names the models which `ci` never runs.
+/// Returns the rows of a report that name the checks which `ci` never runs.
 pub(crate) fn left_out() -> String {
     let [others @ .., last] = TOO_LARGE;
     let models = format!("{} and {last}", others.join(", "));
-    labelled("left out", 10, &format!("the large models {models}; try {QUORATE} check MODEL"))
+    let mut rows =
+        labelled("left out", 10, &format!("the large models {models}; try {QUORATE} check MODEL"));
+    if !cfg!(feature = "servers") {
+        let remedy = with_servers(" simulate-servers");
+        rows += &labelled("", 10, &format!("whole servers, which this build lacks; try {remedy}"));
+    }
+    rows
 }
 
 impl Job {

@@ -6,6 +6,7 @@
 //! With `--property end-to-end`, the [`sweep`] takes the place of these checks.
 
 mod context;
+mod edit;
 mod github;
 mod job;
 mod junit;
@@ -13,6 +14,7 @@ mod model;
 mod outcome;
 mod own_rules;
 mod page;
+mod results;
 #[cfg(feature = "servers")]
 mod servers;
 mod simulation;
@@ -20,8 +22,7 @@ mod sweep;
 mod table;
 
 use crate::cli::input::invariant_files::Invariants;
-use crate::cli::report::conclusion::Conclusion;
-use crate::cli::report::end_to_end::{PropertyOption, QUICKEST_BUILD, is_local};
+use crate::cli::report::end_to_end::{PropertyOption, is_local};
 use crate::cli::report::invariants;
 use crate::cli::shell::allocator::request_huge_pages;
 use crate::cli::shell::command_line::CommandLine;
@@ -31,18 +32,19 @@ use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::memory;
 use crate::cli::shell::output_file::write;
-use crate::cli::shell::terminal::{note, print, print_unwrapped};
-use crate::cli::shell::text::{count, seconds, shown, use_fixed_width};
+use crate::cli::shell::terminal::print;
+use crate::cli::shell::text::{seconds, shown, use_fixed_width};
 use crate::cli::shell::values;
 use context::{Budget, Request};
 use github::Warnings;
 use job::Job;
 use outcome::{Kind, NotRun, Outcome, VACUOUS};
-use quorate_specification::custom::{EVALUATION, Properties};
+use quorate_specification::custom::Properties;
 use quorate_specification::properties::END_TO_END;
+use results::{Results, print_details, summary};
 use std::path::PathBuf;
 use std::time::Duration;
-use sweep::{End, Sweep};
+use sweep::Sweep;
 use table::Table;
 
 /// Run the checks within a time budget, for pull requests
@@ -52,10 +54,13 @@ pub(crate) struct CiArguments {
     #[arg(long, value_name = "TIME", value_parser = values::time_limit, default_value = "10m")]
     budget: Duration,
     #[command(flatten)]
-    pub(super) property: PropertyOption,
+    property: PropertyOption,
     /// With --property end-to-end: run this many rounds, and exit with 0 if they find nothing
     #[arg(long, value_name = "N", value_parser = values::number::<u32>(1..=MAX_ROUNDS, 7))]
     rounds: Option<u32>,
+    /// After the rounds, search small-cluster and each pair of features on three servers to the end
+    #[arg(long)]
+    exhaust: bool,
     /// Exit with 0 if some checks have passed, all others only ran out of budget, and each of
     /// your formulas was tested
     #[arg(long, conflicts_with = "rounds")]
@@ -81,25 +86,39 @@ impl CiArguments {
             .writes("--html", Some(&self.html))
             .writes("--junit", self.junit.as_deref())
     }
+
+    /// Refuses options of the sweep that lack another option, or that exclude one.
+    fn must_fit_together(&self, line: &CommandLine) -> Result<(), Failure> {
+        let message = if self.exhaust && self.invariants.is_given() {
+            let remedy = line.without_flag("--exhaust");
+            format!(
+                "--invariant with --exhaust; the search of small-cluster takes no formulas; try \
+                 {remedy}"
+            )
+        } else if self.exhaust && self.rounds.is_none() {
+            let line = line.without_flag("--allow-timeout");
+            let remedy = line.with("--property", END_TO_END).with("--rounds", "7");
+            format!("--exhaust; expected --rounds too; try {remedy}")
+        } else if self.rounds.is_some() && !self.property.is_end_to_end() {
+            let remedy = line.with("--property", END_TO_END);
+            format!("--rounds; expected --property {END_TO_END} too; try {remedy}")
+        } else {
+            return Ok(());
+        };
+        Err(Failure::usage(message))
+    }
+
+    /// Returns the sweep that `--property end-to-end` runs.
+    fn sweep(&self) -> Sweep {
+        match self.rounds {
+            Some(rounds) if self.exhaust => Sweep::exhausting(rounds),
+            rounds => Sweep::new(rounds),
+        }
+    }
 }
 
 /// The greatest number of rounds. Each doubles the size of the models, so no machine gets further.
 const MAX_ROUNDS: u64 = 40;
-
-/// The outcomes of all checks, and the exit code that follows from them.
-struct Results {
-    outcomes: Vec<Outcome>,
-    exit: Exit,
-    /// What a sweep without a violation says about Raft's own rules, or an empty string.
-    remark: String,
-}
-
-impl Results {
-    /// Lets the worst outcome decide.
-    fn of(outcomes: Vec<Outcome>) -> Results {
-        Results { exit: exit(&outcomes), outcomes, remark: String::new() }
-    }
-}
 
 pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, Failure> {
     request_huge_pages(true);
@@ -109,11 +128,7 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
     }
 
     let is_end_to_end = arguments.property.is_end_to_end();
-    if arguments.rounds.is_some() && !is_end_to_end {
-        let remedy = line.with("--property", END_TO_END);
-        let message = format!("--rounds; expected --property {END_TO_END} too; try {remedy}");
-        return Err(Failure::usage(message));
-    }
+    arguments.must_fit_together(line)?;
     let files = &arguments.invariants;
     let mut custom = if is_end_to_end { files.load_safety()? } else { files.load()? };
     if !is_end_to_end {
@@ -124,7 +139,7 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
     let mut request = Request { threads: arguments.threads, custom, option: files.option() };
     let budget = Budget::begin(arguments.budget, interrupt::stopper()?);
     let Results { outcomes, exit, remark } = if is_end_to_end {
-        judge_edit(&mut request, &budget, arguments.rounds, line)?
+        edit::judge(arguments.sweep(), &mut request, &budget, line)?
     } else {
         Results::of(run_all_checks(&mut request, &budget)?)
     };
@@ -246,107 +261,6 @@ fn add_end_to_end_verdict(
     Ok(())
 }
 
-/// Runs the checks that no client is harmed, and prints their results.
-fn judge_edit(
-    request: &mut Request,
-    budget: &Budget,
-    rounds: Option<u32>,
-    line: &CommandLine,
-) -> Result<Results, Failure> {
-    if !quorate_models::IS_OPTIMISED {
-        let remedy = format!("try {QUICKEST_BUILD}{}", line.arguments());
-        note(&format!("this build is not optimised, so it covers far fewer models; {remedy}"));
-    }
-    let mut sweep = Sweep::new(rounds);
-    let table = Table::begin(sweep.name_width())?;
-    let mut outcomes = Vec::from_iter(Outcome::unchecked(request.custom.unchecked()));
-    outcomes.iter().try_for_each(|outcome| table.add(outcome))?;
-
-    let mut early_remark = None;
-    let mut ask_own_rules = || print(&early_remark.insert(own_rules::by_induction(budget)).row());
-    let end = sweep.run(request, budget, &|outcome| table.add(outcome), &mut ask_own_rules)?;
-    let why_not_run = match end {
-        End::Violated | End::Unserved(_) => NotRun::Violation,
-        End::Finished | End::Stopped => budget.why_ended().unwrap_or(NotRun::LaterRound),
-    };
-    outcomes.extend(sweep.outcomes(why_not_run));
-    if end == End::Violated {
-        print_details(&outcomes)?;
-        return Ok(Results::of(outcomes));
-    }
-
-    // Without an early remark, the budget has ended, so these checks only count as cut short.
-    let mut remark = early_remark.unwrap_or_else(|| own_rules::by_induction(budget));
-    if let End::Unserved(services) = &end {
-        outcomes.push(unserved(services));
-        print_details(&outcomes)?;
-        print(&remark.lines())?;
-        return Ok(Results { remark: remark.lines(), ..Results::of(outcomes) });
-    }
-
-    if let Some(untested) = Outcome::unchecked(&request.custom.note_untested_formulas()) {
-        table.add(&untested)?;
-        outcomes.push(untested);
-    }
-
-    let conclusion = Conclusion::without_violation(end == End::Finished, &request.custom);
-    let is_whole = conclusion == Conclusion::Holds;
-    let (verdict, exit) = verdict_of_sweep(rounds, is_whole, &outcomes);
-    if exit == Exit::Holds {
-        match own_rules::by_runs(budget) {
-            Ok(found) => remark = found.and(remark),
-            Err(harm) => {
-                table.add(&harm)?;
-                outcomes.push(*harm);
-                print_details(&outcomes)?;
-                return Ok(Results::of(outcomes));
-            }
-        }
-    }
-
-    let protocol = invariants::checked_protocol(&request.custom);
-    let time = seconds(budget.begun.elapsed());
-    let verdict = format!("{verdict}: no violation found{protocol} in {time}");
-    print(&format!("\n{}", sweep::report::coverage(&sweep, &verdict)))?;
-    print(&sweep::report::proof())?;
-    let remark = remark.lines();
-    print(&remark)?;
-    if end == End::Stopped && budget.left().is_zero() {
-        let minutes = budget.total.as_secs().saturating_mul(4).div_ceil(60).max(1);
-        print(&format!("  next       {}\n", line.with("--budget", &format!("{minutes}m"))))?;
-    }
-    Ok(Results { outcomes, exit, remark })
-}
-
-/// Returns the verdict and the exit code of a sweep that has found nothing.
-fn verdict_of_sweep(rounds: Option<u32>, is_whole: bool, outcomes: &[Outcome]) -> (String, Exit) {
-    match rounds {
-        Some(rounds) if is_whole => {
-            (format!("PASSED {}", count(rounds as usize, "round")), Exit::Holds)
-        }
-        None if exit(outcomes) == Exit::Holds => ("EXHAUSTED".to_owned(), Exit::Holds),
-        _ => ("INCOMPLETE".to_owned(), Exit::Incomplete),
-    }
-}
-
-/// Returns the failure of a core that lacks these services.
-fn unserved(services: &[&str]) -> Outcome {
-    let verdict = sweep::report::unserved(services);
-    let details = format!("{verdict}\n  next       {QUORATE} explore\n");
-    Outcome { name: "progress".into(), ..Outcome::new(Kind::Failed, VACUOUS, 0, details) }
-}
-
-fn print_details(outcomes: &[Outcome]) -> Result<(), Failure> {
-    for outcome in outcomes.iter().filter(|outcome| outcome.has_details()) {
-        // A scenario must keep its lines, so that it can be copied and replayed.
-        let details = outcome.details.as_str();
-        let prose = details.strip_suffix(outcome.script.as_str()).unwrap_or(details);
-        print(&format!("\n{}:\n{prose}", outcome.name))?;
-        print_unwrapped(&details[prose.len()..])?;
-    }
-    Ok(())
-}
-
 /// Returns a failure if no check has ended. A job that allows incomplete checks would otherwise
 /// pass without any evidence.
 fn vacuous_run(outcomes: &[Outcome]) -> Option<Outcome> {
@@ -356,34 +270,11 @@ fn vacuous_run(outcomes: &[Outcome]) -> Option<Outcome> {
     (!outcomes.iter().any(has_ended)).then(|| Outcome { name: "budget".into(), ..failure })
 }
 
-/// Returns the numbers of outcomes of each kind.
-fn summary(outcomes: &[Outcome]) -> String {
-    let count = |kind| outcomes.iter().filter(|outcome| outcome.kind == kind).count();
-    let kinds = [
-        (count(Kind::Passed), "passed"),
-        (count(Kind::Failed), "failed"),
-        (count(Kind::Incomplete), "incomplete"),
-        (count(Kind::NotRun), "not run"),
-    ];
-    let kinds = kinds.iter().filter(|(count, _)| *count > 0);
-    kinds.map(|(count, kind)| format!("{count} {kind}")).collect::<Vec<String>>().join(", ")
-}
-
-/// Returns the exit code of the worst outcome.
-fn exit(outcomes: &[Outcome]) -> Exit {
-    let has = |kind| outcomes.iter().any(|outcome| outcome.kind == kind);
-    match () {
-        () if outcomes.iter().any(|outcome| outcome.property == Some(EVALUATION)) => Exit::BadData,
-        () if has(Kind::Failed) => Exit::Violated,
-        () if has(Kind::Incomplete) || has(Kind::NotRun) => Exit::Incomplete,
-        () => Exit::Holds,
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use super::results::exit;
     use super::{
-        Budget, Exit, Job, Kind, NotRun, Outcome, add_end_to_end_verdict, exit, github, junit,
+        Budget, Exit, Job, Kind, NotRun, Outcome, add_end_to_end_verdict, github, junit,
         lack_only_time, page, summary, vacuous_run,
     };
     use quorate_models::{NAMED, StopReason, Stopper};

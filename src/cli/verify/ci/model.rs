@@ -1,8 +1,7 @@
 //! Checks a named model for `quorate ci`, with the search that is faster for it.
 
-use crate::cli::report::end_to_end;
 use crate::cli::report::search::{changed_count, meaning_of_changed_count, next};
-use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::invocation::{QUORATE, gate};
 use crate::cli::shell::memory;
 use crate::cli::verify::check::resolved::Resolved;
 use crate::cli::verify::ci::context::Context;
@@ -121,7 +120,7 @@ fn verdict(checked: CheckOutcome, command: &str) -> Outcome {
         }
         Verdict::CountChanged(recorded) => {
             let change = changed_count(&checked, recorded);
-            let next = next(&[end_to_end::command(), format!("{command} --update-counts")]);
+            let next = next(&[gate(), format!("{command} --update-counts")]);
             let details = format!("{change}\n{}{next}", meaning_of_changed_count());
             Outcome::new(Kind::Failed, "COUNT CHANGED", states, details)
         }

@@ -53,6 +53,8 @@ pub(crate) struct Outcome {
     pub(crate) reached: Vec<&'static str>,
     /// Whether a larger budget would have let the check continue.
     pub(crate) lacks_time: bool,
+    /// Whether the memory limit has stopped the check.
+    pub(crate) lacks_memory: bool,
 }
 
 impl Outcome {
@@ -85,6 +87,7 @@ impl Outcome {
             again: String::new(),
             reached: Vec::new(),
             lacks_time: false,
+            lacks_memory: false,
         }
     }
 
@@ -119,8 +122,11 @@ impl Outcome {
 
     /// Returns the outcome of a check that was stopped.
     pub(crate) fn stopped(states: u64, reason: StopReason) -> Outcome {
-        let lacks_time = matches!(reason, StopReason::Time(_));
-        Outcome { lacks_time, ..Outcome::incomplete(states, format!("stopped by {reason}")) }
+        Outcome {
+            lacks_time: matches!(reason, StopReason::Time(_)),
+            lacks_memory: matches!(reason, StopReason::Memory(_)),
+            ..Outcome::incomplete(states, format!("stopped by {reason}"))
+        }
     }
 
     /// Returns the outcome of a violation. `next` is a command that reproduces it, and `steps`

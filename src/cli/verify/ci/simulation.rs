@@ -59,10 +59,11 @@ impl Simulation {
         let result =
             simulate_with_settings(&plan, 0..plan.episodes(), *threads, stopper, settings, watch);
 
-        let done = result.summary.actions;
         if let Some(failure) = &result.failure {
-            return self.violated(failure, done, settings, context);
+            // How many later episodes have run depends on the threads, so they do not count.
+            return self.violated(failure, failure.episode * EPISODE, settings, context);
         }
+        let done = result.summary.actions;
         if !result.is_complete(&plan) {
             return context.stopped(done);
         }

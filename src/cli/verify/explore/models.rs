@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// search then continues with the next model. Within each group, the smallest model is first.
 pub(crate) fn search_models(search: &Search) {
     if !quorate_models::IS_OPTIMISED {
-        // The search has a time limit, so it may miss a goal that a release build finds.
+        // The search has a time limit, so it may miss a goal that an optimised build finds.
         static HINTED: Once = Once::new();
         HINTED.call_once(|| note(BUILD_HINT));
     }

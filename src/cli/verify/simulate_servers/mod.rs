@@ -40,7 +40,7 @@ pub(crate) fn run(
     }
     let goal = arguments.goal();
     let stopper = interrupt::stopper()?;
-    let (begun, shown) = (Instant::now(), Mutex::new((ProgressLine::new(), Ok(()))));
+    let (begun, shown) = (Instant::now(), Mutex::new((ProgressLine::with_servers(), Ok(()))));
     let is_late = || arguments.time_limit.is_some_and(|limit| begun.elapsed() >= limit);
     let is_stopped = || stopper.is_interrupted() || is_late();
     let show = |total: &Total| {

@@ -80,7 +80,10 @@ fn recipe(heading: &str) -> &'static str {
 
 /// Checks that Compose accepts a clone, and finds the same options, volumes and ports as the stand-in.
 fn compose_must_agree(clone: &Path) {
-    let output = Command::new("docker-compose").arg("config").current_dir(clone).output();
+    // Newer systems have only the plugin of Docker, and older ones only the separate program.
+    let config = "if docker compose version >/dev/null 2>&1; then docker compose config; \
+                  else docker-compose config; fi";
+    let output = Command::new("sh").args(["-c", config]).current_dir(clone).output();
     let output = output.expect("started");
     assert!(output.status.success(), "{output:?}");
     let resolved = String::from_utf8_lossy(&output.stdout);

@@ -5,7 +5,7 @@
 //!
 //! The step also prints the time to each verdict, in units of one search of the model `standard`.
 
-use super::patch::{EndToEndExpected, Expected, Patch};
+use super::patch::{END_TO_END_ONLY, EndToEndExpected, Expected, Patch};
 use crate::commands::forget_package;
 use std::path::Path;
 use std::process::Command;
@@ -23,18 +23,24 @@ const UNIT: &str = "check standard --search covering --threads 1";
 /// The command under test. Its limits follow.
 const JUDGE: &str = "ci --property end-to-end --threads 1";
 
-/// The rounds within which each harmful edit must be refuted. The guide promises this number.
+/// The rounds within which each harmful edit must be refuted, as in `cargo gate`.
 const HARMFUL_ROUNDS: u32 = 7;
+
+/// The mutation that no round refutes, but the search of `small-cluster` after them.
+const BEYOND_THE_ROUNDS: &str = "trust_the_log_of_the_last_leader";
 
 /// The budget for a safe variant, in units. Rounds could take hours if each duplicate of a message
 /// leads to a new state, as with `follower_reads`.
 const SAFE_UNITS: u32 = 15;
 
-/// The mutations that harm clients only beyond the bounds of the check in their header.
-const HARMFUL_BEYOND_THEIR_CHECK: [&str; 5] = [
+/// The mutations that harm clients, although their header has no end-to-end check that shows it. The
+/// harm lies beyond the bounds of their check, or that check selects one property.
+const HARMFUL_BEYOND_THEIR_CHECK: [&str; 7] = [
     "accept_distant_configurations",
+    "append_a_command_twice",
     "count_learners",
     "forget_the_configuration_before_a_truncated_one",
+    "let_a_leader_accept_entries",
     "make_a_snapshot_without_the_configuration",
     "use_a_configuration_once_it_is_committed",
 ];
@@ -42,7 +48,9 @@ const HARMFUL_BEYOND_THEIR_CHECK: [&str; 5] = [
 /// Returns whether a patch is known to harm clients.
 pub(super) fn is_harmful(patch: &Patch) -> bool {
     let expected = patch.end_to_end.as_ref().map(|end_to_end| &end_to_end.expected);
+    let checks_only_harm = patch.check.windows(2).any(|words| words == END_TO_END_ONLY);
     matches!(expected, Some(EndToEndExpected::Killed(_)))
+        || (checks_only_harm && matches!(patch.expected, Expected::Killed(_)))
         || HARMFUL_BEYOND_THEIR_CHECK.contains(&patch.name.as_str())
 }
 
@@ -70,9 +78,14 @@ impl Judge<'_> {
     }
 
     /// Requires a violation that the printed command repeats. Returns the time to the verdict.
-    pub(super) fn refutes(&self) -> Result<Duration, String> {
+    pub(super) fn refutes(&self, patch: &str) -> Result<Duration, String> {
+        let extent = if patch == BEYOND_THE_ROUNDS {
+            "--rounds 1 --exhaust".to_owned()
+        } else {
+            format!("--rounds {HARMFUL_ROUNDS}")
+        };
         let begun = Instant::now();
-        let report = self.run(&format!("{JUDGE} --budget 1h --rounds {HARMFUL_ROUNDS}"), 1)?;
+        let report = self.run(&format!("{JUDGE} --budget 1h {extent}"), 1)?;
         let time = begun.elapsed();
 
         let again = report.lines().find_map(|line| line.strip_prefix("  next       quorate "));
@@ -187,7 +200,7 @@ fn the_summary_has_the_median_and_the_time_of_each_edit() {
 #[test]
 fn each_listed_mutation_exists_and_counts_as_harmful() {
     let patches = super::read_with_variants().unwrap();
-    for name in HARMFUL_BEYOND_THEIR_CHECK {
+    for name in HARMFUL_BEYOND_THEIR_CHECK.into_iter().chain([BEYOND_THE_ROUNDS]) {
         assert!(patches.iter().any(|patch| patch.name == name && is_harmful(patch)), "{name}");
     }
 }

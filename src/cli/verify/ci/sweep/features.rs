@@ -20,8 +20,8 @@ pub(super) struct Feature {
     pub(super) family: Option<Family>,
     /// The initial voters without which it cannot happen.
     pub(super) min_voters: u8,
-    /// About the factor by which it multiplies the time of a search of three servers. It decides only
-    /// the order.
+    /// About the factor by which it multiplies the time of a search of three servers. It decides the
+    /// round of a model, but not what `--exhaust` covers.
     pub(super) growth: f64,
 }
 
@@ -115,8 +115,7 @@ pub(super) const FEATURES: &[Feature] = &[
     },
     Feature {
         name: "waiting-reads",
-        // A leader lets all reads but one wait at once.
-        enable: |bounds| bounds.reads = 3,
+        enable: |bounds| bounds.reads = 2,
         evidence: Evidence::Goal("read_served_before_later"),
         family: Some(Family::Reads),
         min_voters: 1,

@@ -9,22 +9,31 @@
 //! named models up to that size. A search that outgrows its round is repeated in a later one. A short
 //! simulation precedes the first round, because it finds most crude bugs at once.
 //!
+//! With `--exhaust`, each *promised* model that the rounds have left open is then searched to its end.
+//! These are `small-cluster`, and each feature and each pair on three servers. **The sweep then passes
+//! only if each of them has ended, and is not vacuous.** No estimate decides what that pass covers.
+//!
 //! The sweep can refute an edit, but never shows that it is safe. Its [report] says what it covered.
 
 mod features;
 mod models;
 pub(super) mod report;
+pub(super) mod schedule;
 mod search;
 mod services;
+mod task;
 #[cfg(test)]
 mod tests;
 
 use crate::cli::shell::exit::Failure;
-use crate::cli::verify::ci::context::{Budget, Context, Request};
+use crate::cli::verify::ci::context::{Budget, Request};
 use crate::cli::verify::ci::outcome::{Kind, NotRun, Outcome};
 use crate::cli::verify::ci::simulation::Simulation;
 use models::{Model, Origin};
+use schedule::Halt;
+use search::{Checked, EXHAUSTED};
 use services::Services;
+use task::Task;
 
 /// The estimated size of the largest models of the first round, in states.
 const FIRST_SIZE: u64 = 1_000;
@@ -52,8 +61,11 @@ pub(super) enum End {
     Violated,
     /// After a whole round, no run has shown these [services].
     Unserved(Vec<&'static str>),
-    /// All rounds have run, and each check has ended or reached its limit of states.
+    /// All rounds have run, and each check has ended or reached its limit of states. With `--exhaust`,
+    /// each promised model has passed too.
     Finished,
+    /// No check was stopped, but a promised model is vacuous.
+    Vacuous,
     /// Time, memory, an interrupt or an error has stopped a check, or kept it from running.
     Stopped,
 }
@@ -65,8 +77,14 @@ pub(super) struct Sweep {
     services: Services,
     /// The number of rounds, if the user has fixed it.
     rounds: Option<u32>,
+    /// Whether the promised models follow the rounds.
+    exhausts: bool,
     /// Whether each check has ended, or reached its limit of states.
     is_whole: bool,
+    /// The number of rounds after which that was still so.
+    whole_rounds: u32,
+    /// The advice for the story of `small-cluster`, if it no longer replays.
+    outdated_story: Option<String>,
 }
 
 /// A model, and the result of its last search.
@@ -77,10 +95,14 @@ struct Search {
     is_open: bool,
 }
 
-/// One check of a round.
-enum Task {
-    Search { place: usize, state_limit: u64 },
-    Simulate(Simulation),
+impl Search {
+    const fn new(model: Model) -> Search {
+        Search { model, outcome: None, is_open: true }
+    }
+
+    fn has_passed(&self) -> bool {
+        self.outcome.as_ref().is_some_and(|outcome| outcome.kind == Kind::Passed)
+    }
 }
 
 impl Sweep {
@@ -91,14 +113,34 @@ impl Sweep {
     }
 
     fn of(models: Vec<Model>) -> Sweep {
-        let search = |model| Search { model, outcome: None, is_open: true };
         Sweep {
-            searches: models.into_iter().map(search).collect(),
+            searches: models.into_iter().map(Search::new).collect(),
             simulations: Vec::new(),
             services: Services::default(),
             rounds: None,
+            exhausts: false,
             is_whole: true,
+            whole_rounds: 0,
+            outdated_story: None,
         }
+    }
+
+    /// Creates a sweep whose rounds are followed by the promised models.
+    pub(super) fn exhausting(rounds: u32) -> Sweep {
+        let mut sweep = Sweep { exhausts: true, ..Sweep::new(Some(rounds)) };
+        // This search takes longest, so it begins first, and the pairs run beside it.
+        sweep.searches.insert(0, Search::new(models::small_cluster()));
+        sweep
+    }
+
+    /// Returns the number of rounds, if the user has fixed it.
+    pub(super) const fn rounds(&self) -> Option<u32> {
+        self.rounds
+    }
+
+    /// Returns the number of rounds in which no check was stopped.
+    pub(super) const fn whole_rounds(&self) -> u32 {
+        self.whole_rounds
     }
 
     /// Returns the length of the longest name of a model.
@@ -115,39 +157,66 @@ impl Sweep {
         show: &dyn Fn(&Outcome) -> Result<(), Failure>,
         before_rounds: &mut dyn FnMut() -> Result<(), Failure>,
     ) -> Result<End, Failure> {
-        let first = vec![Task::Simulate(FIRST_SIMULATION)];
-        if let Some(end) = self.run_round(first, request, budget, show)? {
+        let first = [Task::Simulate(FIRST_SIMULATION)];
+        if let Some(end) = self.run_round(&first, request, budget, show)? {
             return Ok(end);
         }
         before_rounds()?;
 
         for round in 0..self.rounds.unwrap_or(u32::MAX) {
-            if let Some(end) = self.run_round(self.tasks_of(round), request, budget, show)? {
+            if let Some(end) = self.run_round(&self.tasks_of(round), request, budget, show)? {
                 return Ok(end);
             }
+            self.whole_rounds += u32::from(self.is_whole);
             if !self.searches.iter().any(|search| search.is_open) {
                 break;
             }
         }
-        Ok(if self.is_whole { End::Finished } else { End::Stopped })
+
+        if let Some(end) = self.run_round(&self.promised_tasks(), request, budget, show)? {
+            return Ok(end);
+        }
+        Ok(self.end_without_violation())
+    }
+
+    /// Returns the end of a sweep in which each check has begun.
+    fn end_without_violation(&self) -> End {
+        if !self.is_whole {
+            End::Stopped
+        } else if self.promised().all(Search::has_passed) {
+            End::Finished
+        } else {
+            End::Vacuous
+        }
     }
 
     /// Runs the checks of one round. Returns the end of the sweep, if no further round may follow.
     fn run_round(
         &mut self,
-        tasks: Vec<Task>,
+        tasks: &[Task],
         request: &Request,
         budget: &Budget,
         show: &dyn Fn(&Outcome) -> Result<(), Failure>,
     ) -> Result<Option<End>, Failure> {
-        for task in tasks {
-            if budget.why_ended().is_some() {
-                return Ok(Some(End::Stopped));
-            }
-            let outcome = self.perform(&task, request, budget);
-            show(outcome)?;
-            if outcome.is_violated() {
-                return Ok(Some(End::Violated));
+        let is_fixed = self.rounds.is_some();
+        let mut take = |task: &Task, checked: Checked| {
+            let outcome = self.record(task, checked);
+            show(outcome).map_err(Halt::Failed)?;
+            if outcome.is_violated() { Err(Halt::Violated) } else { Ok(()) }
+        };
+
+        for part in tasks.chunk_by(|task, next| task.is_search() == next.is_search()) {
+            // With several threads in one search, chance would decide which states fit into its limit.
+            let result = if is_fixed && part[0].is_search() {
+                schedule::side_by_side(part, request, budget, &mut take)
+            } else {
+                schedule::one_by_one(part, request, budget, &mut take)
+            };
+            match result {
+                Ok(()) => {}
+                Err(Halt::Violated) => return Ok(Some(End::Violated)),
+                Err(Halt::Stopped) => return Ok(Some(End::Stopped)),
+                Err(Halt::Failed(failure)) => return Err(failure),
             }
         }
 
@@ -163,10 +232,10 @@ impl Sweep {
         let mut tasks = Vec::new();
         let mut named = Vec::new();
         let mut states: u64 = 0;
-        for (place, search) in self.searches.iter().enumerate() {
+        for (index, search) in self.searches.iter().enumerate() {
             if search.is_open && search.model.size <= size {
                 states = states.saturating_add(search.model.size);
-                let task = Task::Search { place, state_limit: size.saturating_mul(SLACK) };
+                let task = self.task(index, Some(size.saturating_mul(SLACK)));
                 match search.model.origin {
                     Origin::Generated { .. } => tasks.push(task),
                     Origin::Named => named.push(task),
@@ -191,42 +260,53 @@ impl Sweep {
         tasks
     }
 
-    /// Runs a check, and records its outcome.
-    fn perform(&mut self, task: &Task, request: &Request, budget: &Budget) -> &Outcome {
-        let begin = |name: &str| Context::new(name, budget.left(), request, &budget.stopper);
-        match *task {
-            Task::Search { place, state_limit } => {
-                let Search { model, outcome, is_open } = &mut self.searches[place];
-                let mut context = begin(&model.name);
-                if self.rounds.is_some() {
-                    // With several threads, chance would decide which states fit into the limit.
-                    context.threads = 1;
-                }
-                let mut searched = search::search(model, state_limit, &context);
-                if self.rounds.is_some() && searched.outcome.kind == Kind::Passed {
-                    // Beside exit code 0, EXHAUSTED would read like a verdict on the edit.
-                    searched.outcome.verdict = "ENDED";
-                }
-
-                self.services.note(&searched.outcome, &model.required);
-                self.is_whole &= searched.outcome.has_ended() || searched.needs_more_states;
-                *is_open = searched.needs_more_states;
-                if *is_open {
-                    model.size = state_limit;
-                }
-                outcome.insert(context.finish(searched.outcome))
-            }
-            Task::Simulate(simulation) => {
-                let Simulation { servers, seed, has_rare_inputs, .. } = simulation;
-                let kind = if has_rare_inputs { "rare-inputs" } else { "simulation" };
-                let context = begin(&format!("{kind}-{servers}/seed-{seed}"));
-                let outcome = simulation.run(&context);
-
-                self.services.note(&outcome, &[]);
-                self.is_whole &= outcome.has_ended();
-                self.simulations.push_mut(context.finish(outcome))
+    /// Returns the searches of the promised models that the rounds have left open. They have no limit
+    /// of states, so only time or memory can stop one.
+    fn promised_tasks(&self) -> Vec<Task> {
+        let mut tasks = Vec::new();
+        for (index, search) in self.searches.iter().enumerate() {
+            if self.is_promised(search) && search.is_open {
+                tasks.push(self.task(index, None));
             }
         }
+        tasks
+    }
+
+    fn task(&self, index: usize, state_limit: Option<u64>) -> Task {
+        Task::Search { index, model: self.searches[index].model.clone(), state_limit }
+    }
+
+    fn is_promised(&self, search: &Search) -> bool {
+        self.exhausts && search.model.is_promised
+    }
+
+    /// Returns the searches that must pass. Without `--exhaust`, there are none.
+    fn promised(&self) -> impl Iterator<Item = &Search> {
+        self.searches.iter().filter(|search| self.is_promised(search))
+    }
+
+    /// Records the result of a check, and returns its outcome.
+    fn record(&mut self, task: &Task, checked: Checked) -> &Outcome {
+        let Checked { mut outcome, needs_more_states, outdated_story } = checked;
+        self.is_whole &= outcome.has_ended() || needs_more_states;
+        self.outdated_story = self.outdated_story.take().or(outdated_story);
+
+        let Task::Search { index, state_limit, .. } = *task else {
+            self.services.note(&outcome, &[]);
+            return self.simulations.push_mut(outcome);
+        };
+        if self.rounds.is_some() && outcome.verdict == EXHAUSTED {
+            // Beside exit code 0, EXHAUSTED would read like a verdict on the edit.
+            outcome.verdict = "ENDED";
+        }
+
+        let search = &mut self.searches[index];
+        self.services.note(&outcome, &search.model.required);
+        search.is_open = needs_more_states;
+        if needs_more_states && let Some(state_limit) = state_limit {
+            search.model.size = state_limit;
+        }
+        search.outcome.insert(outcome)
     }
 
     /// Returns the check that has found a violation.

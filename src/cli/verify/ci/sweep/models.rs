@@ -31,6 +31,13 @@ const SERVERS_OF_TRIPLES: u8 = 3;
 /// The estimated size of the largest model with a triple.
 const MAX_SIZE_OF_TRIPLES: u64 = 2_000_000;
 
+/// The size of the clusters on which each feature and each pair is promised.
+const SERVERS_OF_PROMISE: u8 = 3;
+
+/// The estimated size of `single`, the only model of seven rounds in which a leader refuses a read. Its
+/// recorded count is twice that, because it includes the refinement.
+const SIZE_OF_SINGLE: u64 = 57_342;
+
 /// The goals that each generated model must reach.
 const BASE_GOALS: [&str; 2] = ["noop_committed", "leader_after_leader"];
 
@@ -38,6 +45,7 @@ const BASE_GOALS: [&str; 2] = ["noop_committed", "leader_after_leader"];
 const OVERRIDDEN: &str = "elections";
 
 /// A model that the sweep searches.
+#[derive(Clone)]
 pub(super) struct Model {
     pub(super) name: String,
     pub(super) origin: Origin,
@@ -47,6 +55,10 @@ pub(super) struct Model {
     pub(super) required: Vec<(&'static str, Evidence)>,
     /// An estimate of the work of its search, in states of average cost.
     pub(super) size: u64,
+    /// The value of `--search` for it.
+    pub(super) search: &'static str,
+    /// Whether `--exhaust` searches it to its end, whatever its size is.
+    pub(super) is_promised: bool,
 }
 
 /// Where a model comes from.
@@ -59,25 +71,26 @@ pub(super) enum Origin {
 /// Returns the generated models, the smallest first.
 pub(super) fn generated() -> Vec<Model> {
     let mut models = Vec::new();
-    let mut add = |features: &[&Feature], bounds: &Bounds| {
+    let mut add = |features: &[&Feature], bounds: &Bounds, is_promised: bool| {
         let is_possible = features.iter().all(|feature| feature.min_voters <= bounds.voters);
         let is_cheap = bounds.servers == SERVERS_OF_TRIPLES
             && estimated_size(features, bounds) <= MAX_SIZE_OF_TRIPLES;
         if is_possible && (features.len() <= 2 || is_cheap) {
-            models.push(Model::of_features(features, bounds));
+            models.push(Model { is_promised, ..Model::of_features(features, bounds) });
         }
     };
     for servers in SERVERS {
         for features in combinations() {
             let mut bounds = Bounds { servers, voters: servers, ..BASE };
             features.iter().for_each(|feature| (feature.enable)(&mut bounds));
-            add(&features, &bounds);
+            let is_promised = servers == SERVERS_OF_PROMISE && features.len() <= 2;
+            add(&features, &bounds, is_promised);
 
             // A membership change can add a voter only if there is a spare server.
             let changes = features.iter().any(|feature| feature.family == Some(Family::Membership));
             if changes && bounds.voters == servers {
                 bounds.voters -= 1;
-                add(&features, &bounds);
+                add(&features, &bounds, false);
             }
         }
     }
@@ -91,6 +104,13 @@ pub(super) fn named() -> Vec<Model> {
     let mut models: Vec<Model> = exact.map(Model::of_named).collect();
     cold_sort(&mut models, |model| model.size);
     models
+}
+
+/// Returns the model of the small cluster, which only the product search can finish. It is promised,
+/// and fits into no round. That search has no goals, and replays a story instead.
+pub(super) fn small_cluster() -> Model {
+    let model = Model::of_named(quorate_models::find("small-cluster").expect("a named model"));
+    Model { required: Vec::new(), size: u64::MAX, search: "product", is_promised: true, ..model }
 }
 
 /// Returns each feature alone, each pair of features that do not exclude each other, and each such
@@ -126,6 +146,8 @@ impl Model {
             arguments: arguments(bounds),
             required,
             size: estimated_size(features, bounds),
+            search: "covering",
+            is_promised: false,
         }
     }
 
@@ -136,7 +158,9 @@ impl Model {
             origin: Origin::Named,
             arguments: model.name.into(),
             required: required_goals(model.required),
-            size: recorded.unwrap_or(0),
+            size: if model.name == "single" { SIZE_OF_SINGLE } else { recorded.unwrap_or(0) },
+            search: "covering",
+            is_promised: false,
         }
     }
 }

@@ -4,8 +4,9 @@ use super::models::{Origin, SERVERS};
 use super::{End, Search, Sweep};
 use crate::cli::report::end_to_end;
 use crate::cli::report::stale_read::Harm;
+use crate::cli::shell::invocation::gate;
 use crate::cli::shell::text::{count, grouped, labelled, wrapped};
-use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
+use crate::cli::verify::ci::outcome::{Outcome, VACUOUS};
 
 /// The width of labels.
 const WIDTH: usize = 10;
@@ -27,7 +28,7 @@ impl Search {
     fn extent(&self) -> Extent {
         match &self.outcome {
             None => Extent::NeverRan,
-            Some(outcome) if outcome.kind == Kind::Passed => Extent::Exhausted,
+            Some(_) if self.has_passed() => Extent::Exhausted,
             Some(outcome) if outcome.verdict == VACUOUS => Extent::Vacuous,
             Some(_) => Extent::CutShort,
         }
@@ -38,6 +39,7 @@ impl Search {
 pub(in crate::cli::verify::ci) fn coverage(sweep: &Sweep, verdict: &str) -> String {
     let headline = format!("{verdict}; larger bounds or other combinations may show one");
     let mut out = wrapped(&headline, 2);
+    out.push_str(&promise(sweep));
     out.push_str(&labelled("exhausted", WIDTH, &counted(sweep, Extent::Exhausted)));
     out.push_str(&labelled("cut short", WIDTH, &listed(sweep, Extent::CutShort)));
     if with_extent(sweep, Extent::Vacuous).next().is_some() {
@@ -48,6 +50,34 @@ pub(in crate::cli::verify::ci) fn coverage(sweep: &Sweep, verdict: &str) -> Stri
 
     let actions = sweep.simulations.iter().map(|simulation| simulation.states).sum();
     out + &labelled("simulated", WIDTH, &format!("{} random actions", grouped(actions)))
+}
+
+/// Returns the lines that say how much of the promise of `--exhaust` is kept, if there is one.
+fn promise(sweep: &Sweep) -> String {
+    if !sweep.exhausts {
+        return String::new();
+    }
+    let names = |extent| {
+        let searches = sweep.promised().filter(|search| search.extent() == extent);
+        Vec::from_iter(searches.map(|search| search.model.name.as_str()))
+    };
+
+    let text = format!(
+        "{} of {} are exhausted: small-cluster, and each feature and each pair on three servers",
+        names(Extent::Exhausted).len(),
+        sweep.promised().count()
+    );
+    let mut out = labelled("promised", WIDTH, &text);
+
+    let vacuous = names(Extent::Vacuous);
+    if !vacuous.is_empty() {
+        let text = format!("{}; a vacuous model is no pass", vacuous.join(", "));
+        out.push_str(&labelled("not tested", WIDTH, &text));
+    }
+    if let Some(advice) = &sweep.outdated_story {
+        out.push_str(&labelled("story", WIDTH, advice));
+    }
+    out
 }
 
 /// Returns the verdict on a core that lacks these services.
@@ -80,7 +110,7 @@ pub(in crate::cli::verify::ci) fn addendum(sweep: &Sweep, end: &End) -> String {
             format!("{verdict}: no violation found; {exhausted} of {all} models are exhausted")
         }
     };
-    end_to_end::line(&verdict) + &format!("  next       {}\n", end_to_end::command())
+    end_to_end::line(&verdict) + &format!("  next       {}\n", gate())
 }
 
 fn with_extent(sweep: &Sweep, extent: Extent) -> impl Iterator<Item = &Search> {
