@@ -19,13 +19,16 @@ use super::parts::server_at;
 use super::step_tests::set_heard;
 use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
 use crate::ANY;
+use crate::hashing::mix;
 use crate::model::assumptions::{Assumption, Contradiction};
 use quorate_cluster::notation::Notation;
-use quorate_cluster::{Effects, Envelope, Permute, State, step_core};
+use quorate_cluster::{Effects, Envelope, Permutation, Permute, State, step_core};
 use quorate_core::{Input, ServerSet};
 use quorate_specification::assumptions::SymmetryTest;
 use quorate_specification::guarded;
+use rustc_hash::FxBuildHasher;
 use std::collections::BTreeSet;
+use std::hash::{BuildHasher, Hash, Hasher};
 use std::mem;
 
 /// The roles that the sender of a message can have in the term of that message.
@@ -38,9 +41,36 @@ type Dropped = [u8; 2];
 /// Stands for a message that a server keeps with every sender.
 const NEVER_DROPPED: Dropped = [0, 0];
 
+/// A set of messages. Renaming keeps their order, so their replies can be compared by position.
+#[derive(Clone)]
+struct Messages(Vec<Envelope>);
+
+impl Permute for Messages {
+    fn permute(&self, names: Permutation<'_>) -> Messages {
+        Messages(self.0.permute(names))
+    }
+}
+
+/// The order does not count, so the test of symmetry recognises a case under other names.
+impl Hash for Messages {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        let hashes = self.0.iter().map(|message| mix(FxBuildHasher.hash_one(message)));
+        hasher.write_u64(hashes.fold(0, u64::wrapping_add));
+    }
+}
+
+/// The replies to each of some [`Messages`], if none has another effect.
+type Replies = Option<Vec<Vec<Envelope>>>;
+
+/// Why the test has ended early.
+enum Halt {
+    Contradicted(Contradiction),
+    Stopped,
+}
+
 impl FastModel {
-    /// Runs the test, and records a failure in the scope of the model.
-    pub(super) fn test_dropped_messages(&self) {
+    /// Runs the test while `may_continue` allows it, and records a failure in the scope of the model.
+    pub(super) fn test_dropped_messages(&self, may_continue: &mut dyn FnMut() -> bool) {
         let Some(rule) = self.messages.rule else { return };
         let parts = &self.steps.parts;
 
@@ -69,8 +99,10 @@ impl FastModel {
                 let own = batch.iter().filter(|envelope| envelope.to == receiver);
                 let messages = own.map(|envelope| (envelope, parts.summary_of(envelope))).collect();
                 let mut test = Test { model: self, rule, symmetry, messages, replies: &mut found };
-                if let Err(contradiction) = test.run() {
-                    return self.steps.scope.contradict(contradiction);
+                match test.run(may_continue) {
+                    Ok(()) => {}
+                    Err(Halt::Contradicted(found)) => return self.steps.scope.contradict(found),
+                    Err(Halt::Stopped) => return,
                 }
             }
         }
@@ -79,60 +111,56 @@ impl FastModel {
     /// Fails if messages that a server drops have an effect in a state that is merged with it.
     fn test_merged_states(
         &self,
-        case: &(State, BTreeSet<Envelope>),
+        case: &(State, Messages),
         symmetry: Option<&SymmetryTest>,
     ) -> Result<(), Contradiction> {
         if symmetry.is_some_and(|test| test.has_passed(case)) {
             return Ok(());
         }
 
-        let (state, messages) = case;
-        if !self.ignores_dead_field_in(state, messages) {
+        let reaction = |(state, messages): &(State, Messages)| {
+            let replies = self.all_ignored(state, None, messages);
+            let ignores_dead_field = self.ignores_dead_field_in(state, messages, &replies);
+            (replies, ignores_dead_field)
+        };
+        let own_reaction = reaction(case);
+        let (_, ignores_dead_field) = own_reaction;
+        if !ignores_dead_field {
             let why = "a leader reads `recently_heard` when it gets an outdated message";
             return Err(Contradiction::new(Assumption::DeadFields, why));
         }
 
-        let reaction = |(state, messages): (State, BTreeSet<Envelope>)| {
-            let replies = self.all_ignored(&state, None, &messages);
-            (replies, self.ignores_dead_field_in(&state, &messages))
-        };
-        let describe = || format!("{} does not ignore the same outdated messages", state.id);
-        if symmetry.is_some_and(|test| !test.commutes(case, &reaction, &describe)) {
+        let renamed_reaction = |renamed| reaction(&renamed);
+        let describe = || format!("{} does not ignore the same outdated messages", case.0.id);
+        if let Some(test) = symmetry
+            && !test.commutes_with(case, &own_reaction, &renamed_reaction, &describe)
+        {
             return Err(Contradiction::new(Assumption::Symmetry, describe()));
         }
         Ok(())
     }
 
-    /// Returns whether a server reacts to some messages alike for each value of the dead field.
-    fn ignores_dead_field_in(&self, state: &State, messages: &BTreeSet<Envelope>) -> bool {
+    /// Returns whether a server gives the replies of its `erased` state for each value of the dead field.
+    fn ignores_dead_field_in(&self, state: &State, messages: &Messages, erased: &Replies) -> bool {
         let parts = &self.steps.parts;
         if !parts.forgets_recently_heard || !state.role.is_leader() {
             return true;
         }
 
-        let erased = self.all_ignored(state, None, messages);
         let all = parts.setup.ids().collect::<ServerSet>();
         let mut other_values = all.subsets().into_iter().skip(1);
-        other_values.all(|heard| self.all_ignored(state, Some(heard), messages) == erased)
+        other_values.all(|heard| self.all_ignored(state, Some(heard), messages) == *erased)
     }
 
-    /// Returns each reply to some messages together with its message, if none has another effect at
-    /// a server. `heard` replaces its erased field.
-    fn all_ignored(
-        &self,
-        state: &State,
-        heard: Option<ServerSet>,
-        messages: &BTreeSet<Envelope>,
-    ) -> Option<BTreeSet<(Envelope, Envelope)>> {
-        let mut replies = BTreeSet::new();
+    /// Gives each message to a server. `heard` replaces its erased field.
+    fn all_ignored(&self, state: &State, heard: Option<ServerSet>, messages: &Messages) -> Replies {
+        let mut replies = Vec::with_capacity(messages.0.len());
         let mut copy = state.clone();
-        for message in messages {
+        for message in &messages.0 {
             if let Some(heard) = heard {
                 set_heard(&mut copy, heard);
             }
-            for reply in self.ignored(&mut copy, state, message)? {
-                replies.insert((message.clone(), reply));
-            }
+            replies.push(self.ignored(&mut copy, state, message)?);
         }
         Some(replies)
     }
@@ -178,23 +206,30 @@ struct Test<'a> {
 
 impl Test<'_> {
     /// Fails if a remembered step of the receiver revives one of the messages.
-    fn run(&mut self) -> Result<(), Contradiction> {
+    fn run(&mut self, may_continue: &mut dyn FnMut() -> bool) -> Result<(), Halt> {
         let steps = &self.model.steps;
         let Some((first, _)) = self.messages.first() else { return Ok(()) };
         let receiver = first.to;
         let crashes = steps.bounds.crashes;
 
-        let own = |id| (steps.parts.server(id).server.state.id == receiver).then_some(id);
-        let dropped: Vec<Option<Vec<Dropped>>> =
-            steps.parts.server_ids().map(|id| Some(self.dropped_at(own(id)?))).collect();
-
-        for (server, dropped) in steps.parts.server_ids().zip(&dropped) {
-            let Some(dropped) = dropped else { continue };
-            let state = steps.parts.server(server).server.state.clone();
-            let messages = self.ever_dropped(dropped);
-            if !messages.is_empty() {
-                self.model.test_merged_states(&(state, messages), self.symmetry)?;
+        let mut dropped: Vec<Option<Vec<Dropped>>> = Vec::new();
+        for server in steps.parts.server_ids() {
+            if !may_continue() {
+                return Err(Halt::Stopped);
             }
+            let state = &steps.parts.server(server).server.state;
+            if state.id != receiver {
+                dropped.push(None);
+                continue;
+            }
+
+            let at_server = self.dropped_at(server);
+            let messages = self.ever_dropped(&at_server);
+            if !messages.0.is_empty() {
+                let case = (state.clone(), messages);
+                self.model.test_merged_states(&case, self.symmetry).map_err(Halt::Contradicted)?;
+            }
+            dropped.push(Some(at_server));
         }
 
         for result in steps.all_results().filter(|result| result.before != result.server) {
@@ -209,17 +244,17 @@ impl Test<'_> {
                     || (crashes != ANY && !result.restarts && late & !late_after != 0)
             };
             if let Some(index) = before.iter().zip(after).position(revives) {
-                return Err(self.contradiction(index));
+                return Err(Halt::Contradicted(self.contradiction(index)));
             }
         }
         Ok(())
     }
 
     /// Returns the messages that a server drops with some sender.
-    fn ever_dropped(&self, dropped: &[Dropped]) -> BTreeSet<Envelope> {
+    fn ever_dropped(&self, dropped: &[Dropped]) -> Messages {
         let verdicts = self.messages.iter().zip(dropped);
         let selected = verdicts.filter(|(_, dropped)| **dropped != NEVER_DROPPED);
-        selected.map(|((envelope, _), _)| (*envelope).clone()).collect()
+        Messages(selected.map(|((envelope, _), _)| (*envelope).clone()).collect())
     }
 
     fn contradiction(&self, index: usize) -> Contradiction {

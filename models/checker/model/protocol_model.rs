@@ -31,8 +31,9 @@ pub(crate) trait ProtocolModel: Resumable + Model<State: Hash> {
     /// Returns a fingerprint of an action and the servers before it, under their own names.
     fn step_key(&self, state: &Self::State, action: &Self::Action) -> Fingerprint;
 
-    /// Runs the tests of assumptions that follow the search.
-    fn test_after_search(&self) {}
+    /// Runs the tests of assumptions that follow the search. They are incomplete if `may_continue`
+    /// has said no.
+    fn test_after_search(&self, _may_continue: &mut dyn FnMut() -> bool) {}
 
     /// Explains a violation that the search reported under the name `discovered`.
     fn explain(

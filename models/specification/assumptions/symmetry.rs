@@ -93,10 +93,18 @@ impl SymmetryTest {
         compute: &dyn Fn(T) -> R,
         what: &dyn Fn() -> String,
     ) -> bool {
-        if self.has_passed(case) {
-            return true;
-        }
-        let (result, mut hashes) = (compute(case.clone()), vec![FxBuildHasher.hash_one(case)]);
+        self.has_passed(case) || self.commutes_with(case, &compute(case.clone()), compute, what)
+    }
+
+    /// Does the same for a case whose own `result` is known.
+    pub fn commutes_with<T: Permute + Hash, R: Permute + PartialEq>(
+        &self,
+        case: &T,
+        result: &R,
+        compute: &dyn Fn(T) -> R,
+        what: &dyn Fn() -> String,
+    ) -> bool {
+        let mut hashes = vec![FxBuildHasher.hash_one(case)];
         for order in &self.renamings {
             let names = &|id: ServerId| *order.get(id.get() as usize - 1).unwrap_or(&id);
             let renamed = case.permute(names);
