@@ -19,8 +19,8 @@ pub(crate) enum Priority {
 const BACKGROUND: [&[&str]; 2] = [
     // These share the build in `target/clippy`.
     &["lint", "docs", "patches"],
-    // `mutations` and `edits` share the build in `target/sample`.
-    &["loom", "job-queue", "coq", "mutations", "edits"],
+    // `gate`, `mutations` and `edits` share the build in `target/sample`.
+    &["loom", "job-queue", "coq", "gate", "mutations", "edits"],
 ];
 
 /// The background steps that would miss their time limits at a low priority.

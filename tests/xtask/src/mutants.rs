@@ -71,9 +71,12 @@ struct Builds {
     copies: &'static [[&'static str; 2]],
 }
 
-/// The searches of the [`SAMPLE`] are short, so its build is not optimised.
-const SAMPLE_BUILDS: Builds =
-    Builds { folder: "sample", profile: "edit", copies: &[["edit", "build/edit"]] };
+/// The builds of the gate and of the [`SAMPLE`], which are those of `cargo quorate`.
+const SAMPLE_BUILDS: Builds = Builds {
+    folder: "sample",
+    profile: "edit-optimised",
+    copies: &[["edit-optimised", "build/edit-optimised"]],
+};
 
 /// The builds of all other mutations, some of which run tests.
 const BUILDS: Builds = Builds {
@@ -150,6 +153,12 @@ pub(crate) fn run_others(passed: &Passed) -> Tally {
 /// Runs the variants.
 pub(crate) fn run_variants(passed: &Passed) -> Tally {
     run_selection("variants", VARIANTS, &BUILDS, passed, |_| true)
+}
+
+/// Requires that the unchanged core passes the gate.
+pub(crate) fn judge_unchanged() -> Tally {
+    let runner = Runner::new(&SAMPLE_BUILDS);
+    tally_of("gate", runner.and_then(|runner| runner.judge(None, |judge| judge.passes_the_gate())))
 }
 
 /// Lets the command judge one harmful edit.

@@ -1,9 +1,10 @@
-//! The step `edits`: tests that `quorate ci --property end-to-end` judges edits of the core rightly.
+//! The steps `gate` and `edits`: test that `quorate ci --property end-to-end` judges the core and its
+//! edits rightly.
 //!
 //! The command gets no hint from the header of a patch. It must refute each patch that is known to
 //! harm clients, with a command that repeats the violation. It must not refute a safe variant.
 //!
-//! The step also prints the time to each verdict, in units of one search of the model `standard`.
+//! The step `edits` also prints the time to each verdict, in units of one search of the model `standard`.
 
 use super::patch::{END_TO_END_ONLY, EndToEndExpected, Expected, Patch};
 use crate::commands::forget_package;
@@ -11,7 +12,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// The edit that CI judges. Two servers refute it, so it needs no optimised build.
+/// The edit that CI judges. Two servers refute it, in the first round.
 pub(super) const SAMPLE: &str = "read_at_once_with_one_voter";
 
 /// The edit whose elections skip terms.
@@ -22,6 +23,9 @@ const UNIT: &str = "check standard --search covering --threads 1";
 
 /// The command under test. Its limits follow.
 const JUDGE: &str = "ci --property end-to-end --threads 1";
+
+/// The checks of `cargo gate`. Other steps share the cores, so the budget is larger.
+const GATE: &str = "ci --property end-to-end --rounds 7 --exhaust --budget 1h";
 
 /// The rounds within which each harmful edit must be refuted, as in `cargo gate`.
 const HARMFUL_ROUNDS: u32 = 7;
@@ -75,6 +79,17 @@ impl Judge<'_> {
         let begun = Instant::now();
         self.run(UNIT, 0)?;
         Ok(begun.elapsed())
+    }
+
+    /// Requires a pass, and so that no promised model is vacuous. Prints what it has covered.
+    pub(super) fn passes_the_gate(&self) -> Result<(), String> {
+        let report = self.run(GATE, 0)?;
+        let (_, coverage) = report.rsplit_once("\n\n").unwrap_or_default();
+        print!("{coverage}");
+        if !report.lines().any(|row| row.starts_with("small-cluster ") && row.contains(" SAFE ")) {
+            return Err(format!("`{GATE}` has not searched small-cluster"));
+        }
+        Ok(())
     }
 
     /// Requires a violation that the printed command repeats. Returns the time to the verdict.
