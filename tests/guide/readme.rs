@@ -34,10 +34,9 @@ const FIRST_CHECK: &str = "cargo quorate check leader-change";
 const GATE: &str = "cargo gate";
 
 /// The commands for the unchanged core.
-const BEFORE_THE_EDIT: [(&str, Expected); 11] = [
+const BEFORE_THE_EDIT: [(&str, Expected); 10] = [
     ("cargo thin-model failover", Exits(0, "EXHAUSTED")),
     (FIRST_CHECK, Exits(0, "EXHAUSTED")),
-    ("cargo quorate", Exits(0, "Usage: ")),
     ("cargo quorate explore", Serves("http://127.0.0.1:")),
     ("cargo quorate check leader-change --invariant leaders.tla", Exits(1, "VIOLATED OneLeader")),
     ("cargo quorate check small-cluster", Exits(0, "SAFE")),

@@ -427,7 +427,7 @@ mod tests {
         };
         let local = details("CommittedDurable");
         assert!(local.contains("again end to end INCOMPLETE: no violation found; 0 of"), "{local}");
-        assert!(local.ends_with("quorate ci --property end-to-end steps"), "{local}");
+        assert!(local.ends_with("end-to-end --rounds 7 --exhaust --budget 30m steps"), "{local}");
         assert!(!details("ElectionSafety").contains("end to end"));
     }
 

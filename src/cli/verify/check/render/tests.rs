@@ -80,7 +80,7 @@ fn changed_count_names_both_counts() {
     let verdict = "COUNT CHANGED: 3,125 states are recorded, not 2,897";
     assert_eq!(
         (found.verdict.as_str(), found.next.as_str()),
-        (verdict, "quorate ci --property end-to-end")
+        (verdict, "quorate ci --property end-to-end --rounds 7 --exhaust --budget 30m")
     );
     assert_eq!(found.json["verdict"], "count changed");
 }

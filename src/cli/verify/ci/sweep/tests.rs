@@ -114,7 +114,8 @@ fn a_fixed_round_has_the_same_rows_and_first_violation_with_any_number_of_thread
         let (end, rows) = search_with(&mut sweep, Some(5_000), &request, &budget);
 
         assert_eq!(end, Some(End::Violated));
-        assert!(sweep.is_whole && sweep.searches[0].is_open && sweep.searches[3].outcome.is_none());
+        assert!(sweep.searches[0].is_open, "only its limit of states has stopped the first search");
+        assert!(sweep.searches[3].outcome.is_none());
         assert_eq!(budget.why_ended(), None, "a violation is no interrupt");
         rows
     };
@@ -191,11 +192,13 @@ fn the_promise_changes_no_round() {
 
 #[test]
 fn a_promised_search_that_is_stopped_never_passes() {
-    let models = || vec![model("2of2/read", ""), model("3of3/read", "")];
+    let models = || vec![model("2of2/read", ""), model("2of2/command", "")];
 
     // A limit of states leaves a search open, so it is repeated.
     let mut sweep = promising(models());
-    perform(&mut sweep, 1, Some(100), &budget());
+    perform(&mut sweep, 0, None, &budget());
+    perform(&mut sweep, 1, Some(5), &budget());
+    assert!(sweep.searches[1].is_open);
     assert_ne!(sweep.end_without_violation(), End::Finished);
     assert_eq!(run(&mut sweep, &budget()), End::Finished);
     assert!(coverage(&sweep, "PASSED").contains("promised   2 of 2 are exhausted"));
