@@ -1,6 +1,6 @@
 # The image of the command `quorate`. src/guide/server/run_with_docker.md describes its use.
 
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /quorate
 COPY . .
 RUN cargo build --locked --release --bin quorate

@@ -26,8 +26,8 @@ jobs:
       - uses: actions/checkout@v6
       - name: Install the Rust toolchain
         run: |
-          rustup toolchain install 1.95 --profile minimal --target wasm32-wasip1
-          rustup override set 1.95
+          rustup toolchain install 1.100 --profile minimal --target wasm32-wasip1
+          rustup override set 1.100
       - name: Build the page
         run: cargo xtask page
       - name: Build the book

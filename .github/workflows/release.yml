@@ -53,8 +53,8 @@ jobs:
       - &toolchain
         name: Install the Rust toolchain
         run: |
-          rustup toolchain install 1.95 --profile minimal
-          rustup override set 1.95
+          rustup toolchain install 1.100 --profile minimal
+          rustup override set 1.100
       - name: Make the archive
         run: cargo xtask archive
       - uses: actions/upload-artifact@v7

@@ -1,5 +1,5 @@
-# The steps of `.ci/run` that test only the full server. `server` passes if all jobs of `tiers` do. `macos` runs the test command.
-# A fork that does not test the server deletes this file. It keeps the folders of the server, which cargo needs.
+# The steps of `.ci/run` that need the full server. `server` passes if all jobs of `tiers` do. `macos` runs the test command.
+# A fork that has no use for the server deletes this file. It keeps the folders of the server, which cargo needs.
 name: server
 
 on:
@@ -71,8 +71,8 @@ jobs:
       - uses: actions/checkout@v6
       - name: Install the Rust toolchain
         run: |
-          rustup toolchain install 1.95 --profile minimal
-          rustup override set 1.95
+          rustup toolchain install 1.100 --profile minimal
+          rustup override set 1.100
       - name: Check all targets
         run: cargo check --workspace --all-targets --locked
       - name: Run the test command

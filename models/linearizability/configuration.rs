@@ -12,18 +12,18 @@
 //! supersets of visited configurations.
 
 use rustc_hash::FxHashMap;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use std::hash::Hash;
 use std::rc::Rc;
 
 /// A set of slots, as bits.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Slots(SmallVec<[u64; 2]>);
+pub(super) struct Slots(SmallVec<u64, 2>);
 
 impl Slots {
     /// Returns an empty set with room for `width` slots.
     pub(super) fn empty(width: usize) -> Slots {
-        Slots(smallvec![0; width.div_ceil(64)])
+        Slots(std::iter::repeat_n(0, width.div_ceil(64)).collect())
     }
 
     pub(super) fn contains(&self, slot: usize) -> bool {
@@ -91,7 +91,7 @@ type KnownPart = (usize, usize, Slots);
 #[derive(Default)]
 pub(super) struct Visited {
     /// The minimal sets of placed operations of unknown outcome.
-    minimal: FxHashMap<KnownPart, SmallVec<[Slots; 1]>>,
+    minimal: FxHashMap<KnownPart, SmallVec<Slots, 1>>,
 }
 
 impl Visited {

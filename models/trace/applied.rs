@@ -38,9 +38,9 @@ impl Fates {
         self.known.resize(self.known.len().max(last + 1), None);
 
         let first = after.max(self.initial).0.saturating_add(1) as usize;
-        for at in first..=last {
+        for (at, known) in self.known[..=last].iter_mut().enumerate().skip(first) {
             let own = if at == last { Fate::AppliedBy(server) } else { Fate::SkippedBy(server) };
-            let why = match (own, *self.known[at].get_or_insert(own)) {
+            let why = match (own, *known.get_or_insert(own)) {
                 (Fate::SkippedBy(_), Fate::AppliedBy(other)) => {
                     format!("it has skipped index {at}, which {other} has applied")
                 }

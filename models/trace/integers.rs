@@ -32,8 +32,8 @@ fn is_long_integer(text: &str) -> bool {
 pub(crate) fn exact(line: &str) -> Cow<'_, str> {
     let bytes = line.as_bytes();
     // Every long number covers a whole chunk.
-    let may_have_one =
-        bytes.chunks_exact(LONG / 2).any(|chunk| chunk.iter().all(u8::is_ascii_digit));
+    let (chunks, _) = bytes.as_chunks::<{ LONG / 2 }>();
+    let may_have_one = chunks.iter().any(|chunk| chunk.iter().all(u8::is_ascii_digit));
     if !may_have_one {
         return Cow::Borrowed(line);
     }

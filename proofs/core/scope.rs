@@ -3,7 +3,7 @@
 //! The steps execute whatever `step_into` calls. They would not notice a new kind of output, a new
 //! function with which a caller makes a value, or another encoding. So this file lists them all.
 
-use crate::executor::lower::{lists, name};
+use crate::executor::lower::{lists, name, receiver_type};
 use crate::executor::term::Name;
 use crate::executor::{Program, Type};
 use syn::spanned::Spanned;
@@ -232,7 +232,7 @@ fn names(ty: &syn::Type) -> Vec<Name> {
         fn visit_type(&mut self, ty: &syn::Type) {
             match ty {
                 syn::Type::Reference(to) if to.mutability.is_some() => self.0.push("mut"),
-                syn::Type::BareFn(_) => self.0.push("Fn"),
+                syn::Type::FnPtr(_) => self.0.push("Fn"),
                 _ => {}
             }
             visit::visit_type(self, ty);
@@ -246,7 +246,7 @@ fn names(ty: &syn::Type) -> Vec<Name> {
 /// Returns the names of the types that a function returns, changes, or passes to a closure.
 fn outputs(signature: &syn::Signature) -> Vec<Name> {
     let inputs = signature.inputs.iter().map(|input| match input {
-        syn::FnArg::Receiver(receiver) => names(&receiver.ty),
+        syn::FnArg::Receiver(receiver) => names(&receiver_type(receiver)),
         syn::FnArg::Typed(typed) => names(&typed.ty),
     });
     let lent = inputs.filter(|names| names.iter().any(|x| lists("mut Fn FnMut FnOnce Extend", x)));

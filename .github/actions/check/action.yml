@@ -33,8 +33,8 @@ runs:
       shell: bash
       working-directory: ${{ inputs.directory }}
       run: |
-        rustup toolchain install 1.95 --profile minimal
-        rustup override set 1.95
+        rustup toolchain install 1.100 --profile minimal
+        rustup override set 1.100
     - name: Restore the build
       id: cache
       uses: actions/cache/restore@v5

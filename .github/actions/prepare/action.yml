@@ -7,8 +7,11 @@ runs:
     - name: Install the Rust toolchain
       shell: bash
       run: |
-        rustup toolchain install 1.95 --profile minimal --component rustfmt,clippy --target wasm32-wasip1
-        rustup override set 1.95
+        rustup toolchain install 1.100 --profile minimal --component rustfmt,clippy --target wasm32-wasip1
+        rustup override set 1.100
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
     # Steps such as `small-disk` and `machines` mount file systems and create networks in a user namespace.
     - name: Allow user namespaces
       shell: bash

@@ -36,7 +36,7 @@ pub(super) fn action(parts: &PartTables, state: &FastState, name: u32) -> Option
         });
     }
 
-    let hashes: SmallVec<[u64; 16]> =
+    let hashes: SmallVec<u64, 16> =
         state.messages.iter().map(|message| parts.message_hash(*message)).collect();
     let smaller = |own: &u64| hashes.iter().filter(|other| *other < own).count();
     let place = hashes.iter().position(|hash| smaller(hash) == number as usize)?;

@@ -96,7 +96,7 @@ struct NamelessEntry {
     is_membership: bool,
 }
 
-fn nameless<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> SmallVec<[NamelessEntry; 8]> {
+fn nameless<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> SmallVec<NamelessEntry, 8> {
     let entry = |Entry { term, payload }: &Entry| NamelessEntry {
         term: *term,
         command: match payload {
@@ -131,7 +131,7 @@ impl Part for Server {
             Role::Leader(leader) => (LEADER_TAG, leader.first_index, leader.reads.len()),
         };
         let pending = disk.pending_writes.iter();
-        let pending: SmallVec<[_; 4]> = pending
+        let pending: SmallVec<_, 4> = pending
             .map(|write| (write.term, write.truncate_to, nameless(&write.entries)))
             .collect();
         let [log, durable] = [&state.log, &disk.log].map(nameless_log);
@@ -191,17 +191,17 @@ impl Part for Ghost {
         let committed = nameless(history.committed.iter().map(|known| &known.entry));
         views_by(servers, |viewer| {
             let led = history.leaders.iter().filter(|(_, leaders)| leaders.contains(viewer));
-            let led: SmallVec<[Term; 8]> = led.map(|(term, _)| *term).collect();
+            let led: SmallVec<Term, 8> = led.map(|(term, _)| *term).collect();
 
             // The map is ordered by the names of voters. Sorting removes that order.
             let votes = history.votes.iter().map(|((term, voter), candidates)| {
                 (*term, *voter == viewer, candidates.contains(viewer), candidates.len())
             });
-            let mut votes: SmallVec<[(Term, bool, bool, usize); 16]> = votes.collect();
+            let mut votes: SmallVec<(Term, bool, bool, usize), 16> = votes.collect();
             votes.sort_unstable();
 
             let waiting = clients.waiting.iter().filter(|(_, waiting)| waiting.server == viewer);
-            let waiting: SmallVec<[(u64, WaitingKind); 8]> =
+            let waiting: SmallVec<(u64, WaitingKind), 8> =
                 waiting.map(|(request, waiting)| (request.0, waiting.kind)).collect();
 
             hash64(&(committed.as_slice(), led.as_slice(), votes.as_slice(), waiting.as_slice()))

@@ -59,7 +59,7 @@ pub struct FastState {
     /// The step to this state, which is no part of its fingerprint.
     pub(super) last_step: LastStep,
     /// The ids of the messages in flight, in ascending order.
-    pub(super) messages: SmallVec<[MessageId; 16]>,
+    pub(super) messages: SmallVec<MessageId, 16>,
     /// The sums of the keys of all parts.
     pub(super) keys: Keys,
     /// The fingerprint, once the state is complete.
@@ -162,7 +162,8 @@ impl FastState {
     /// Returns a copy with a new budget use and violation.
     pub(super) fn with(&self, budget_use: PackedBudgetUse, is_violated: bool) -> FastState {
         // Copies the ids as one block, which `SmallVec::clone` does not.
-        let messages = SmallVec::from_slice(&self.messages);
+        let mut messages = SmallVec::new();
+        messages.extend_from_slice_copy(&self.messages);
         FastState { messages, budget_use, is_violated, ..*self }
     }
 

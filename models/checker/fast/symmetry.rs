@@ -70,7 +70,7 @@ pub(super) struct Symmetry {
 pub(super) type HashedPart<'a> = (&'a dyn Part, &'a RenamedHashes);
 
 /// Some renamings.
-pub(super) type Renamings = SmallVec<[RenamingId; 8]>;
+pub(super) type Renamings = SmallVec<RenamingId, 8>;
 
 impl Symmetry {
     /// Returns the faster method for this number of servers.
@@ -168,7 +168,7 @@ impl Symmetry {
         state: &FastState,
         parts: impl Iterator<Item = HashedPart<'a>>,
     ) -> Fingerprint {
-        let mut all: SmallVec<[HashedPart<'_>; 32]> = SmallVec::new();
+        let mut all: SmallVec<HashedPart<'_>, 32> = SmallVec::new();
         all.extend(parts);
         let [total, more] = self.sorted_sums(state, &all);
         Fingerprint::new(
@@ -217,7 +217,7 @@ impl Symmetry {
     pub(super) fn canonical<'a>(
         &self,
         keys: &Keys,
-        parts: impl FnOnce() -> SmallVec<[HashedPart<'a>; 8]>,
+        parts: impl FnOnce() -> SmallVec<HashedPart<'a>, 8>,
         renamings: &mut Renamings,
     ) -> Fingerprint {
         if !self.sorts {
@@ -267,7 +267,7 @@ impl Symmetry {
     ) {
         let count = self.servers;
         let signature = |server: u8| keys[usize::from(server)];
-        let mut order: SmallVec<[u8; MAX_SERVERS]> = (0..count as u8).collect();
+        let mut order: SmallVec<u8, MAX_SERVERS> = (0..count as u8).collect();
         order.sort_unstable_by_key(|server| signature(*server));
 
         // Servers with equal signatures form a tie. `ends` has the end of the tie at each place.

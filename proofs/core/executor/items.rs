@@ -1,6 +1,6 @@
 //! The closed list of Rust items, which this file adds to the program. Everything else is refused.
 
-use super::lower::{Lowered, Lowering, SourceFile, attribute, lists, name};
+use super::lower::{Lowered, Lowering, SourceFile, attribute, lists, name, receiver_type};
 use super::names::{BUILTINS, RESERVED};
 use super::program::{Contract, LIBRARY, Model, Program, Replacement, StepFamily};
 use super::refusal::{Refusal, Remedy};
@@ -10,7 +10,7 @@ use super::syntax::{
 use super::term::{Name, intern};
 use std::mem;
 use syn::spanned::Spanned;
-use syn::{ImplItem, Item};
+use syn::{ImplItem, Item, ReceiverKind};
 
 /// The traits that the core may implement by hand. None is called implicitly.
 const TRAITS: &str = "Display Debug Error Default From TryFrom FromIterator";
@@ -75,7 +75,7 @@ impl Program {
                 let item = constant(ItemKind::Static, ty, expr, lowering);
                 self.declare(ident, vis, item, lowering)?;
             }
-            Item::Fn(syn::ItemFn { attrs, vis, sig, block }) => {
+            Item::Fn(syn::ItemFn { attrs, vis, sig, block, .. }) => {
                 self.function(attrs, vis, sig, block, lowering)?;
             }
             Item::Impl(block) => self.implementation(block, lowering)?,
@@ -166,7 +166,7 @@ impl Program {
     /// Adds the items of an `impl`. Those of a trait count as items of the type.
     fn implementation(&mut self, block: &syn::ItemImpl, lowering: &mut Lowering) -> Lowered<()> {
         let has_other_trait = match &block.trait_ {
-            Some((_, path, _)) => !lists(TRAITS, lowering.item_path(path)?.name),
+            Some((path, _)) => !lists(TRAITS, lowering.item_path(path)?.name),
             None => false,
         };
         let owner = lowering.ty(&block.self_ty).name;
@@ -178,7 +178,7 @@ impl Program {
             return lowering.refuse(&block.self_ty, "this implementation", Remedy::DERIVE);
         }
 
-        if let Some((_, path, _)) = &block.trait_ {
+        if let Some((path, _)) = &block.trait_ {
             let ty = block.self_ty.span().source_text().unwrap_or_default();
             let implemented = path.span().source_text().unwrap_or_default();
             lowering.implementation = Some(intern(&format!("<{ty} as {implemented}>")));
@@ -212,7 +212,8 @@ impl Program {
         for input in &signature.inputs {
             parameters.push(match input {
                 syn::FnArg::Receiver(receiver) => {
-                    Parameter { pattern: Pattern::Bind("self"), ty: lowering.ty(&receiver.ty) }
+                    let ty = lowering.ty(&receiver_type(receiver));
+                    Parameter { pattern: Pattern::Bind("self"), ty }
                 }
                 syn::FnArg::Typed(typed) => {
                     Parameter { pattern: lowering.pattern(&typed.pat)?, ty: lowering.ty(&typed.ty) }
@@ -221,8 +222,11 @@ impl Program {
         }
 
         // An `async` body does not run at its call, and `self: Type` changes the method lookup.
-        let is_unusual = signature.asyncness.is_some()
-            || signature.receiver().is_some_and(|receiver| receiver.colon_token.is_some());
+        let is_plain = |receiver: &syn::Receiver| {
+            matches!(receiver.kind, ReceiverKind::Value | ReceiverKind::Reference(..))
+        };
+        let is_unusual =
+            signature.asyncness.is_some() || !signature.receiver().is_none_or(is_plain);
         let roles = Roles::of(attributes);
         if is_unusual || !lowering.is_trusted && !roles.is_empty() {
             return lowering.refuse(signature, "this kind of function", Remedy::ITEM);

@@ -131,7 +131,7 @@ impl Lowering {
         let of = |name, arguments| Type { name, arguments, length: None };
         match ty {
             syn::Type::Infer(_) => Type::default(),
-            syn::Type::Path(syn::TypePath { qself: None, path }) => self.named_type(path),
+            syn::Type::Path(syn::TypePath { qself: None, path, .. }) => self.named_type(path),
             syn::Type::Reference(to) => {
                 of(if to.mutability.is_some() { "&mut" } else { "&" }, vec![self.ty(&to.elem)])
             }
@@ -426,7 +426,12 @@ impl Lowering {
                 for arm in &test.arms {
                     let body = self.expression(&arm.body)?;
                     let body = self.statement(body);
-                    arms.push(self.arm(&arm.pat, after_keyword(&arm.guard), body)?);
+                    arms.push(match &arm.pat {
+                        Pat::Guard(guarded) => {
+                            self.arm(&guarded.pat, Some(&guarded.guard), body)?
+                        }
+                        pattern => self.arm(pattern, None, body)?,
+                    });
                 }
                 Kind::Match { source: self.expression(&test.expr)?, arms }
             }
@@ -583,6 +588,16 @@ impl Parse for Matches {
         };
         input.parse::<Option<Token![,]>>()?;
         Ok(Matches { value, pattern, guard })
+    }
+}
+
+/// Returns the type of `self`. An unknown kind of receiver counts as one that can change it.
+pub(crate) fn receiver_type(receiver: &syn::Receiver) -> syn::Type {
+    match &receiver.kind {
+        syn::ReceiverKind::Value => syn::parse_quote!(Self),
+        syn::ReceiverKind::Reference(_, _, None) => syn::parse_quote!(&Self),
+        syn::ReceiverKind::Typed(_, ty) => (**ty).clone(),
+        _ => syn::parse_quote!(&mut Self),
     }
 }
 

@@ -12,9 +12,9 @@ use std::thread;
 fn status_describes_a_running_server() {
     let mut cluster = HARNESS.with_failover().concurrent().start_with("status", 3, &ONE_LEADER);
     let (leader, term) = cluster.leader_after(0);
-    for index in 0..3 {
-        let address = format!("127.0.0.1:{}", cluster.ports[index].clients);
-        let port = cluster.ports[index].clients.to_string();
+    for (index, ports) in cluster.ports.iter().enumerate().take(3) {
+        let address = format!("127.0.0.1:{}", ports.clients);
+        let port = ports.clients.to_string();
         let (code, stdout, _) = run(&["status", &port]);
         let role = if index == leader { "leader" } else { "follower" };
         assert_eq!(code, Some(0));

@@ -90,8 +90,7 @@ impl Budgets {
         let is_free = kind == ActionKind::ElectionTimeout && !spends;
         let field = if is_free { 0 } else { self.fields[kind as usize] };
         let spends = if spends { field } else { 0 };
-        let lowest_bit = field & field.wrapping_neg();
-        Price { unit: lowest_bit, spends, word: 0, message: 0, takes: 0 }
+        Price { unit: field.isolate_lowest_one(), spends, word: 0, message: 0, takes: 0 }
     }
 
     /// Returns the price of duplicating the message that an action of this price takes, if it takes

@@ -311,10 +311,10 @@ impl Wires {
     /// Makes a host vanish without notifying the other sides of its connections.
     pub(crate) fn vanish(&mut self, host: usize) {
         for connection in &mut self.connections {
-            for side in 0..2 {
-                if connection.ends[side].host == host && !connection.ends[side].is_closed {
+            for end in &mut connection.ends {
+                if end.host == host && !end.is_closed {
                     // A failed stream sends nothing, not even its end.
-                    connection.ends[side].error = Some(ErrorKind::NotConnected);
+                    end.error = Some(ErrorKind::NotConnected);
                 }
             }
         }

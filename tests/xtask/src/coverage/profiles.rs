@@ -77,12 +77,10 @@ impl Merged {
     }
 }
 
-/// Returns a tool from rustup's component `llvm-tools`, which always matches the compiler, or else
-/// from LLVM 19, which reads the formats of Rust 1.95.
+/// Returns a tool from rustup's component `llvm-tools`, which always matches the compiler.
 fn tool(name: &str) -> Result<Command, String> {
     let libraries = output(Command::new("rustc").args(["--print", "target-libdir"]))?;
-    let bundled = Path::new(libraries.trim_end()).with_file_name("bin").join(name);
-    let program = if bundled.is_file() { bundled } else { PathBuf::from(format!("{name}-19")) };
+    let program = Path::new(libraries.trim_end()).with_file_name("bin").join(name);
     let mut command = Command::new(program);
     command.stderr(Stdio::inherit());
     Ok(command)
