@@ -73,6 +73,12 @@ fn run(sweep: &mut Sweep, budget: &Budget) -> End {
     sweep.run(&request(), budget, &|_| Ok(()), &mut || Ok(())).expect("no output")
 }
 
+/// Does the same without the first simulation, which takes most of the time.
+fn search_promised(sweep: &mut Sweep) -> End {
+    let end = sweep.run_round(&sweep.promised_tasks(), &request(), &budget(), &|_| Ok(()));
+    end.expect("no output").unwrap_or_else(|| sweep.end_without_violation())
+}
+
 #[test]
 fn a_service_is_missing_only_if_an_ended_search_required_it_and_none_has_shown_it() {
     let end = |models| search_all(&mut Sweep::of(models), 100, &budget());
@@ -207,7 +213,7 @@ fn a_promised_search_that_is_stopped_never_passes() {
     {
         let mut sweep = promising(models());
         sweep.record(&sweep.task(1, None), Outcome::stopped(100, reason).into());
-        assert_eq!(run(&mut sweep, &budget()), End::Stopped, "{reason}");
+        assert_eq!(search_promised(&mut sweep), End::Stopped, "{reason}");
         assert!(coverage(&sweep, "INCOMPLETE").contains("promised   1 of 2 are exhausted"));
     }
 }
