@@ -3,6 +3,7 @@
 use crate::commands::forget_package;
 use crate::workspace_root;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -35,6 +36,8 @@ pub(crate) struct Library {
 pub(crate) struct Artifacts {
     pub(crate) tests: Vec<TestProgram>,
     pub(crate) libraries: Vec<Library>,
+    /// The folders of all compiled files. Cargo gives each crate a folder of its own.
+    folders: BTreeSet<PathBuf>,
 }
 
 impl Artifacts {
@@ -62,8 +65,13 @@ impl Artifacts {
         Ok(Artifacts::read(&String::from_utf8_lossy(&output.stdout)))
     }
 
+    /// Returns the options with which rustc finds the dependencies of the libraries.
+    pub(crate) fn search_paths(&self) -> impl Iterator<Item = String> {
+        self.folders.iter().map(|folder| format!("-Ldependency={}", folder.display()))
+    }
+
     /// Reads the messages of cargo.
-    fn read(messages: &str) -> Artifacts {
+    pub(crate) fn read(messages: &str) -> Artifacts {
         let mut artifacts = Artifacts::default();
         for message in messages.lines().filter_map(|line| serde_json::from_str(line).ok()) {
             artifacts.add(&message);
@@ -75,6 +83,9 @@ impl Artifacts {
     fn add(&mut self, message: &Value) -> Option<()> {
         let text = |pointer: &str| message.pointer(pointer)?.as_str();
         let name = text("/target/name")?.to_owned();
+        let files = message.pointer("/filenames")?.as_array()?.iter().filter_map(Value::as_str);
+        self.folders.extend(files.filter_map(|file| Path::new(file).parent()).map(PathBuf::from));
+
         if message.pointer("/profile/test")?.as_bool()? {
             let folder = Path::new(text("/manifest_path")?).parent()?.to_owned();
             self.tests.push(TestProgram { name, path: text("/executable")?.into(), folder });
@@ -91,7 +102,7 @@ fn test_programs_and_libraries_of_the_workspace_are_found() {
         let message = serde_json::json!({
             "package_id": source, "manifest_path": "/w/src/wal/Cargo.toml",
             "target": { "name": name, "kind": ["lib"] }, "profile": { "test": is_test },
-            "filenames": ["/t/lib.rlib"], "executable": is_test.then_some("/t/program"),
+            "filenames": [format!("/t/{name}/lib.rlib")], "executable": is_test.then_some("/t/program"),
         });
         format!("{message}\n")
     };
@@ -101,6 +112,8 @@ fn test_programs_and_libraries_of_the_workspace_are_found() {
         + "{\"reason\":\"build-finished\"}\n";
     let (path, folder) = ("/t/program".into(), "/w/src/wal".into());
     let tests = vec![TestProgram { name: "wal".into(), path, folder }];
-    let libraries = vec![Library { name: "quorate_wal".into(), path: "/t/lib.rlib".into() }];
-    assert_eq!(Artifacts::read(&messages), Artifacts { tests, libraries });
+    let path = "/t/quorate_wal/lib.rlib".into();
+    let libraries = vec![Library { name: "quorate_wal".into(), path }];
+    let folders = ["/t/serde", "/t/quorate_wal", "/t/wal"].map(PathBuf::from).into();
+    assert_eq!(Artifacts::read(&messages), Artifacts { tests, libraries, folders });
 }

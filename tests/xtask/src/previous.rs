@@ -47,10 +47,10 @@ fn compile_examples() -> Result<Tally, String> {
     if files.is_empty() {
         return Err(format!("{SOURCE}: no example"));
     }
-    let mut options = Vec::new();
-    for Library { name, path } in Artifacts::build(&["--workspace", "--test=guide"])?.libraries {
+    let artifacts = Artifacts::build(&["--workspace", "--test=guide"])?;
+    let mut options = Vec::from_iter(artifacts.search_paths());
+    for Library { name, path } in &artifacts.libraries {
         options.push(format!("--extern={name}={}", path.display()));
-        options.extend(path.parent().map(|folder| format!("-Ldependency={}", folder.display())));
     }
     let compile = |file: &str| {
         println!("== examples: {file}");

@@ -3,6 +3,7 @@
 //! Their output is never committed, because a stale copy would cut that tie.
 
 use super::process::{Ending, TIME_LIMIT, run_into};
+use crate::artifacts::Artifacts;
 use crate::ci_packages;
 use crate::commands::{BUILD, UNOPTIMISED, forget_package, output};
 use serde_json::Value;
@@ -23,8 +24,12 @@ pub(super) const SESSION_RUNS: Printer =
     Printer { program: "print_session_runs", module: "SessionRuns" };
 pub(super) const PRINTERS: [Printer; 2] = [EPR, SESSION_RUNS];
 
-/// The compiled printers and their libraries, by name.
-pub(super) struct Build(BTreeMap<String, PathBuf>);
+/// The compiled printers and their libraries.
+pub(super) struct Build {
+    files: BTreeMap<String, PathBuf>,
+    /// The options with which rustc finds the dependencies of the libraries.
+    pub(super) search_paths: Vec<String>,
+}
 
 impl Build {
     /// Builds the printers with the options of the test command, whose libraries they reuse.
@@ -37,12 +42,17 @@ impl Build {
         cargo.arg("--message-format=json-render-diagnostics");
         cargo.envs(BUILD.environment.iter().copied());
         forget_package(&mut cargo);
-        Ok(Build(output(&mut cargo)?.lines().filter_map(artifact).collect()))
+        let messages = output(&mut cargo)?;
+        Ok(Build {
+            files: messages.lines().filter_map(artifact).collect(),
+            search_paths: Artifacts::read(&messages).search_paths().collect(),
+        })
     }
 
     /// Returns the file of a program or a library.
     pub(super) fn file(&self, name: &str) -> Result<&Path, String> {
-        self.0.get(name).map(PathBuf::as_path).ok_or_else(|| format!("cargo has not built {name}"))
+        let file = self.files.get(name).map(PathBuf::as_path);
+        file.ok_or_else(|| format!("cargo has not built {name}"))
     }
 
     /// Runs a printer, and writes its file into a folder.

@@ -155,7 +155,7 @@ impl Comparison<'_> {
     /// Returns the command that compiles a crate incrementally, without optimisation.
     fn rustc(&self, root: &Path, result: &Path) -> Result<Command, String> {
         let mut rustc = Command::new("rustc");
-        rustc.args(["--edition=2024", "--cap-lints=allow", "-Ldependency=target/debug/deps"]);
+        rustc.args(["--edition=2024", "--cap-lints=allow"]).args(&self.build.search_paths);
         rustc.arg(format!("-Cincremental={}", self.project.folder.join("cache").display()));
         for name in LIBRARIES {
             rustc.arg(format!("--extern={name}={}", self.build.file(name)?.display()));
