@@ -625,6 +625,11 @@ END
         echo '$ AUTH reader secret; INFO health'
         send configured 'AUTH reader secret; INFO health' | grep -oP '^\w+_expiry(?=:)' |
             sed 's/^/field /'
+        # Servers of two releases compare these digests, so their values must stay.
+        local health
+        health="AUTH operator $(cat credentials/operator/password); INFO health"
+        echo "\$ $health"
+        send configured "$health" | grep -oP '^users_(full_)?digest:\w+' | sed 's/^/word /'
         send configured 'AUTH reader secret; CONFIG GET *' | tr -d '\r' | grep -v '^[*$+]' |
             sed -n 'p;n' | sed 's/^/AUTH reader secret; CONFIG GET /' | replies configured
     } >"$content/settings.txt"
@@ -634,6 +639,11 @@ END
     # `certificates` must refuse to replace a CA whose key is missing.
     mkdir -p keyless/authority
     cp credentials/authority/ca.crt keyless/authority
+    # It must also refuse a CA that has signed none of the earlier certificates.
+    "$quorate" certificates --cluster test "$work/foreign" 1=127.0.0.1 >&2
+    mkdir -p foreign/n1
+    cp "$work/foreign/n1/tls.crt" foreign/n1
+    cp -r credentials/authority foreign
 }
 
 # The small cluster ------------------------------------------------------------------------------
@@ -765,6 +775,28 @@ END
     # The search of all orders takes seconds with five servers.
     printf '%s\n' 'scenario version=3' 'setting servers=2 network=faulty' 'calm order=any' end \
         >scenarios/any_order.txt
+    cat >scenarios/star.txt <<'END'
+# Only n1 has links to a quorum.
+scenario version=3
+setting servers=4 network=faulty
+cut n2>n3
+cut n3>n2
+cut n2>n4
+cut n4>n2
+cut n3>n4
+cut n4>n3
+calm
+end
+END
+    # Each field of version 4 may stand alone. The release itself saves a loop with both.
+    local field
+    for field in pre_vote leader_timeouts; do
+        printf '%s\n' 'scenario version=4' 'setting servers=2 network=faulty' "calm $field=no" end \
+            >"scenarios/no_$field.txt"
+    done
+    # The candidate's write is still pending at the end.
+    printf '%s\n' 'scenario version=3' 'setting servers=2 network=faulty' 'election_timeout n1' \
+        calm end >scenarios/outstanding.txt
 }
 
 # The second snapshot ends inside the first.
@@ -882,6 +914,11 @@ END
     sed '2,$d' traces/b.ndjson >traces/b_cut.ndjson
     # A restarted process repeats the header.
     sed '1h; /"restart"/{x;G}' traces/whole.ndjson >traces/repeated_header.ndjson
+    # The follower stores the string "1" in place of the leader's number.
+    sed '/"server":"a"/s/"x=1"/1/; s/"x=1"/"1"/' traces/whole.ndjson >traces/quoted_value.ndjson
+    # Version 1 has no membership changes.
+    sed 's/"value":"x=1"/"configuration":{"voters":["a"]}/' traces/whole.ndjson \
+        >traces/change_in_version_1.ndjson
 }
 
 # trace NAME 'EVENT; EVENT'...: writes a trace of a, b and c. An event is `SERVER sync`, or
@@ -958,6 +995,11 @@ INFO jepsen.util - 0 :invoke :cas [1 2]
 INFO jepsen.util - :nemesis :info :start nil
 INFO jepsen.util - 0 :ok :cas [1 2]
 END
+    cat >ambiguous_cas.edn <<'END'
+; This history is refused, because its `cas` may have succeeded or failed.
+{:process 0, :type :invoke, :f :cas, :value [1 2]}
+{:process 0, :type :ok, :f :cas, :value {:swapped false}}
+END
 }
 
 record_checker_files() {
@@ -967,6 +1009,8 @@ record_checker_files() {
         run "${unsafe_simulation[@]}" --threads 1 --save scenarios/failure.txt
         run "${own_check[@]}" --threads 1 --save scenarios/property.txt
         run "${live_check[@]}" --convergence down --threads 1 --save scenarios/loop.txt
+        run "${live_check[@]}" --convergence down --pre-vote no --leader-timeouts no --threads 1 \
+            --save scenarios/loop_of_version_4.txt
         run "${tiny_check[@]}" "${mapped[@]/Spec.cfg/Violated.cfg}" --threads 1 \
             --save scenarios/specification.txt
         run show snapshot_installed --save scenarios/goal.txt
@@ -993,7 +1037,7 @@ record_reports_of_files() (
     {
         for name in whole early_ack append append_early apply apply_early {snake,camel}_case \
             split_vote early_request lone_truncation leader_as_vote older_commit two_leaders \
-            second_voter repeated_header repeated_configuration; do
+            second_voter repeated_header repeated_configuration quoted_value; do
             values audit --trace "traces/$name.ndjson"
         done
         values audit --trace traces/{a,b,3}.ndjson
@@ -1154,12 +1198,14 @@ record_command_line() {
         run "${unsafe_check[@]}"
         run "${tiny_check[@]}" --search product
         run "${tiny_check[@]}" --voters 2
+        run "${tiny_check[@]}" --max-log 1 --changes 1
         check_each_property
         run check no-such-model
         run replay check.json
         run replay no-such-file
         run check pair --save no-such-folder/file
         run certificates --cluster test keyless 1=127.0.0.1
+        run certificates --cluster test foreign 1=127.0.0.1
         run log single
         run snapshot backup
         run snapshot check.json
@@ -1168,14 +1214,18 @@ record_command_line() {
         run show leader_elected --servers 2 --threads 1
         run show --from scenarios/late_compaction.txt --until 'Len(committed)>2'
         run show --from scenarios/late_compaction.txt --crashes 0 --until 'Len(committed)>2'
+        run show --from scenarios/no_pre_vote.txt --until FALSE
+        run show --from scenarios/outstanding.txt --until FALSE
         run show --model single --until 'leaders#{}'
         run show --model pair --until 'received#{}'
         run "${safe_check[@]}" --invariant check.json
         run audit --trace traces/whole.ndjson
         run audit --trace traces/early_ack.ndjson
+        run audit --trace traces/change_in_version_1.ndjson
         run audit --trace check.json
         run history histories/store.json
         run history histories/stale.edn
+        run history ambiguous_cas.edn
         run prove --solver z3
         run prove --mutation vote_twice
         run prove --mutation vote_for_nobody
@@ -1202,6 +1252,8 @@ record_reports() (
         report "${unsafe_check[@]}" --threads 1
         report "${tiny_check[@]}" --convergence --message-order any --threads 1
         report "${tiny_check[@]}" --convergence --threads 1
+        report "${tiny_check[@]}" --convergence --pre-vote no --leader-timeouts no --threads 1
+        report "${tiny_check[@]}" --max-log 1 --changes 1 --threads 1
         report "${tiny_check[@]}" "${mapped[@]}" --threads 1
         report "${tiny_check[@]}" --reads 1 --leader-timeouts ordered --property RequestsKept \
             --without symmetry,dead-fields,dead-messages --threads 1

@@ -30,7 +30,7 @@ struct Versions {
 }
 
 /// The newest versions that each release writes, or reads in the case of traces.
-const VERSIONS: [(&str, Versions); 11] = [
+const VERSIONS: [(&str, Versions); 12] = [
     (
         "59e9f2e",
         Versions { cluster: 1, scenario: 1, trace: 0, coverage: 1, recording: 1, peers: 0 },
@@ -74,6 +74,10 @@ const VERSIONS: [(&str, Versions); 11] = [
     (
         "37b28f13",
         Versions { cluster: 5, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
+    ),
+    (
+        "bb69b18a",
+        Versions { cluster: 5, scenario: 4, trace: 2, coverage: 2, recording: 2, peers: 1 },
     ),
 ];
 

@@ -1,0 +1,2 @@
+\* False on purpose.
+AllLead == []<>(\A i \in Server : state[i] = Leader)

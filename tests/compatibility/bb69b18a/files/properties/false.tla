@@ -1,0 +1,2 @@
+(* False on purpose. *)
+NoCommit == \A i \in Server : commitIndex[i] = 0

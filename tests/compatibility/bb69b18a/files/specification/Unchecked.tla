@@ -1,0 +1,3 @@
+---- MODULE Unchecked ----
+EXTENDS Spec
+====

@@ -1,0 +1,3 @@
+---- MODULE Violated ----
+EXTENDS Spec
+====

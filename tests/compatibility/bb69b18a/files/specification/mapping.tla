@@ -1,0 +1,3 @@
+Servers == Server
+Primary == Leader
+Observer == OtherRole(1)

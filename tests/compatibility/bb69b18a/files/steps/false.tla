@@ -1,0 +1,2 @@
+\* False on purpose.
+NoRequest(i) == \A m \in sent : m.mtype # RequestVoteRequest

@@ -1,0 +1,2 @@
+\* The leader that a server knows.
+LeaderKnowsItself(i) == state'[i] = Leader => leader'[i] = i
