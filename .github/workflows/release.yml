@@ -1,4 +1,4 @@
-# Publishes a release for each tag like v0.3.0. tests/README.md lists the steps before the tag.
+# Publishes a release for each tag like v0.4.0. tests/README.md lists the steps before the tag.
 name: release
 
 on:

@@ -21,6 +21,13 @@ pub fn property_names() -> impl Iterator<Item = &'static str> {
     properties.chain([REFINEMENT, COUPLED, ASSERTIONS]).chain(liveness)
 }
 
+/// Returns whether a property is a built-in rule whose violation may leave the guarantees intact.
+pub fn is_local(property: &str) -> bool {
+    property_names().chain([FORMULAS, INVARIANT]).any(|name| name == property)
+        && property != CONVERGENCE
+        && !PROPERTIES.iter().any(|known| known.name == property && known.end_to_end)
+}
+
 /// The definition of a property.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Definition {
@@ -172,4 +179,10 @@ mod tests {
         assert!(broken_by.starts_with("taking entries without "), "{broken_by}");
         assert!(!broken_by.contains("///") && !broken_by.ends_with('.'), "{broken_by}");
     }
+}
+
+#[test]
+fn guarantees_and_unknown_properties_are_not_local() {
+    assert_eq!(["CommittedDurable", "Refinement", "Invariant"].map(is_local), [true; 3]);
+    assert_eq!(["ElectionSafety", "Linearizability", "Mine"].map(is_local), [false; 3]);
 }

@@ -29,12 +29,13 @@ const TABLE: [Layers; 6] = [
     },
     Layers {
         folder: "src/cli/verify/",
-        // Each module is a subcommand. `check` runs `inductive`, and `ci` runs several others.
+        // Each module is a subcommand. `check` runs `inductive`, and `ci` runs the checks of several others.
         order: &[
             "inductive",
             "check",
             "simulate",
             "simulate_servers",
+            "gate",
             "ci",
             "list",
             "show",

@@ -1,4 +1,4 @@
-//! Runs the step `Check` of the GitHub action with the real command.
+//! Runs the steps of the GitHub action that choose and run a check, with the real command.
 
 use crate::session::{Session, quorate};
 use quorate_support::{Signal, signal};
@@ -17,12 +17,18 @@ fn default_of(input: &str) -> &'static str {
     value.expect("a default").trim_matches('"')
 }
 
-/// Runs the step, and returns its exit code and its output. Sends a signal to the command, if one is
-/// given, as soon as a check has passed.
-fn run_step(session: &Session, inputs: &[(&str, &str)], stop: Option<Signal>) -> (i32, String) {
-    let (_, step) = ACTION.split_once("- name: Check\n").expect("the step");
+/// Returns the script of a step.
+fn script_of(name: &str) -> &'static str {
+    let (_, step) = ACTION.split_once(&format!("- name: {name}\n")).expect("the step");
     let (_, script) = step.split_once("run: |\n").expect("its script");
-    let (script, _) = script.split_once("\n    - name:").expect("the next step");
+    script.split_once("\n    - name:").expect("the next step").0
+}
+
+/// Runs both steps, and returns their exit code and their output. Sends a signal to the command, if
+/// one is given, as soon as a check has passed.
+fn run_step(session: &Session, inputs: &[(&str, &str)], stop: Option<Signal>) -> (i32, String) {
+    let pass_on = r#"COMMAND=$(sed -n 's/^command=//p' "$GITHUB_OUTPUT" | tail -n 1)"#;
+    let script = &[script_of("Choose the command"), pass_on, script_of("Check")].join("\n");
 
     fs::create_dir_all(session.directory.join("target/release")).expect("a folder");
     let wrapper = "target/release/quorate";
@@ -38,6 +44,7 @@ fn run_step(session: &Session, inputs: &[(&str, &str)], stop: Option<Signal>) ->
     }
     bash.envs([("JUNIT", "junit.xml"), ("PAGE", "page.html")]).envs(inputs.iter().copied());
     bash.envs([("GITHUB_OUTPUT", "output"), ("GITHUB_STEP_SUMMARY", "summary.md")]);
+    bash.env("RUNNER_TEMP", ".");
     let mut job = bash.stdout(Stdio::piped()).spawn().expect("the system has bash");
 
     let mut stop = stop;
@@ -70,8 +77,7 @@ fn a_signal_fails_the_job_and_the_reports_say_so() {
 /// Runs the step with a budget that ends after some checks have passed.
 fn run_out_of_budget(session: &Session, inputs: &[(&str, &str)]) -> (i32, String) {
     let with_budget = |budget| run_step(session, &[inputs, &[("BUDGET", budget)]].concat(), None);
-    let has_passed =
-        |output: &str| output.contains(" EXHAUSTED ") || output.contains(" SIMULATED ");
+    let has_passed = |output: &str| output.contains(" EXHAUSTED ") || output.contains(" accepts");
 
     // A budget is wall time, so a busy machine needs a larger one to end the first check.
     let mut runs = ["2s", "6s", "20s", "60s"].into_iter().map(with_budget);
@@ -81,7 +87,7 @@ fn run_out_of_budget(session: &Session, inputs: &[(&str, &str)]) -> (i32, String
 #[test]
 fn the_end_of_the_budget_fails_the_job_unless_it_is_allowed() {
     let session = Session::new("action_budget");
-    let (code, output) = run_out_of_budget(&session, &[]);
+    let (code, output) = run_out_of_budget(&session, &[("PROPERTY", "all")]);
     assert_eq!(code, 2, "{output}");
 
     for property in ["all", "end-to-end"] {
@@ -93,27 +99,42 @@ fn the_end_of_the_budget_fails_the_job_unless_it_is_allowed() {
 }
 
 #[test]
-fn end_to_end_runs_seven_rounds_by_default() {
-    let session = Session::new("action_rounds");
-    let cases = [
-        (("ROUNDS", ""), " --rounds 7 "),
-        (("ROUNDS", "2"), " --rounds 2 "),
-        (("EXHAUST", "true"), " --exhaust --rounds 7 "),
-        (("INCOMPLETE", "allow"), " --allow-timeout "),
+fn the_inputs_choose_the_command_and_by_default_the_whole_gate() {
+    let session = Session::new("action_inputs");
+    let gate = ("PROPERTY", "end-to-end");
+    let allow = ("INCOMPLETE", "allow");
+    let cases: [(&[(&str, &str)], &str); 11] = [
+        (&[], "gate"),
+        (&[gate], "gate"),
+        (&[("BUDGET", "1 h")], "gate --budget 1 h"),
+        (&[("PROPERTY", "all")], "ci"),
+        (&[("PROPERTY", "all"), ("EXHAUST", "false")], "ci"),
+        (&[allow], "ci --allow-timeout"),
+        (&[gate, ("ROUNDS", "2")], "gate --rounds 2"),
+        (&[gate, ("EXHAUST", "false")], "gate --no-exhaust"),
+        (&[gate, allow], "gate --no-exhaust --longer --allow-timeout --budget 10m"),
+        (&[gate, allow, ("ROUNDS", "2")], "gate --no-exhaust --rounds 2"),
+        (&[gate, allow, ("EXHAUST", "true")], "gate"),
     ];
-    for (input, option) in cases {
-        let inputs = [("PROGRAM", "echo"), ("PROPERTY", "end-to-end"), input];
-        let (_, arguments) = run_step(&session, &inputs, None);
-        assert!(arguments.ends_with(&format!("end-to-end{option}--threads 1\n")), "{arguments}");
+    for (inputs, expected) in cases {
+        let (_, arguments) = run_step(&session, &[inputs, &[("PROGRAM", "echo")]].concat(), None);
+        let arguments = arguments.replace(" --junit junit.xml --html page.html", "");
+        assert_eq!(arguments, format!("{expected} --threads 1\n"), "{inputs:?}");
     }
 }
 
 #[test]
-fn a_misspelt_promise_fails_the_job() {
-    let session = Session::new("action_exhaust");
-    let inputs = [("PROGRAM", "echo"), ("PROPERTY", "end-to-end"), ("EXHAUST", "yes")];
-    let (code, output) = run_step(&session, &inputs, None);
-    assert!(code == 64 && output.contains("expected true or false"), "{output}");
+fn a_misspelt_or_misplaced_input_fails_the_job() {
+    let session = Session::new("action_refused");
+    for (input, message) in [
+        (("EXHAUST", "yes"), "expected true or false"),
+        (("PROPERTY", "gate"), "expected all or end-to-end"),
+        (("ROUNDS", "2"), "set property: end-to-end"),
+        (("EXHAUST", "true"), "set property: end-to-end"),
+    ] {
+        let (code, output) = run_step(&session, &[("PROPERTY", "all"), input], None);
+        assert!(code == 64 && output.contains(message), "{input:?}: {output}");
+    }
 }
 
 #[test]

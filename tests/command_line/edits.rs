@@ -1,124 +1,15 @@
-//! The commands with which a user judges an edit of the core. The step `edits` runs them on real edits.
+//! What commands do for a user who edits the core. The tests of `quorate gate` have their own file.
 
 use crate::session::{Run, Session, next_commands, quorate};
-use quorate_support::{Signal, signal};
 use std::fs;
-use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-fn run_in(directory: &Path, mut command: Command, line: &str) -> Run {
+pub(crate) fn run_in(directory: &Path, mut command: Command, line: &str) -> Run {
     command.args(line.split(' ')).current_dir(directory);
     let run = Run::of(&command.output().expect("the command was built"));
     next_commands::must_be_accepted(&run.stdout, directory);
     run
-}
-
-fn in_github_actions() -> Command {
-    let mut command = quorate();
-    command.env("GITHUB_ACTIONS", "true");
-    command
-}
-
-#[test]
-fn a_violation_has_a_diagram_and_a_command_that_repeats_it() {
-    let mut session = Session::new("edits_violated");
-    session.write("short.tla", r"Short == \A i \in Server : Len(log[i]) < 3");
-    let line = "ci --property end-to-end --invariant short.tla";
-    let run = run_in(&session.directory, in_github_actions(), line);
-    assert_eq!(run.code, Some(1), "{}{}", run.stdout, run.stderr);
-    assert!(run.stdout.contains(": candidate of term 1"), "{}", run.stdout);
-    assert!(!run.stdout.contains("own rules"), "the first simulation refutes it: {}", run.stdout);
-    assert!(session.read("counterexample.html").contains("\"frames\":"));
-
-    let annotations = Vec::from_iter(run.stdout.lines().filter(|line| line.starts_with("::")));
-    assert!(annotations.len() == 2 && annotations[0].contains("VIOLATED"), "{annotations:?}");
-
-    let next = run.stdout.lines().find_map(|line| line.strip_prefix("  next       quorate "));
-    let again = session.run(next.expect("a command"));
-    assert!(again.stdout.contains("VIOLATED Short"), "{}{}", again.stdout, again.stderr);
-}
-
-#[test]
-fn whole_rounds_pass_without_a_claim_of_safety() {
-    let session = Session::new("edits_rounds");
-    let line = "ci --property end-to-end --rounds 1";
-    let run = run_in(&session.directory, in_github_actions(), line);
-    assert_eq!(run.code, Some(0), "{}{}", run.stdout, run.stderr);
-    let rules = "\n  own rules  9 short checks found no violation";
-    for expected in ["\nPASSED 1 round: no violation found", "cargo prove-core", rules] {
-        assert!(run.stdout.contains(expected), "{expected}: {}", run.stdout);
-    }
-    let after_first_simulation = run.stdout.lines().nth(2).unwrap_or_default();
-    assert!(after_first_simulation.starts_with("  own rules  2 short checks"), "{}", run.stdout);
-    for unwanted in ["safe", "EXHAUSTED", "::warning", "seed-2"] {
-        assert!(!run.stdout.contains(unwanted), "{unwanted}: {}", run.stdout);
-    }
-}
-
-#[test]
-fn rounds_that_cannot_run_never_pass() {
-    let mut session = Session::new("edits_no_rounds");
-    let line = "ci --property end-to-end --rounds 1 --budget 1ms";
-    assert_eq!(run_in(&session.directory, quorate(), line).code, Some(2));
-    session.must_refuse(&["ci --property end-to-end --rounds 0", "ci --rounds 1"]);
-}
-
-#[test]
-fn a_gate_that_is_stopped_never_passes_and_names_the_rounds_that_have_ended() {
-    let session = Session::new("edits_gate");
-    let mut command = quorate();
-    command.args("ci --property end-to-end --rounds 1 --exhaust --threads 2".split(' '));
-    command.current_dir(&session.directory).stdout(Stdio::piped());
-    let mut gate = command.spawn().expect("the command was built");
-
-    let mut report = String::new();
-    for line in BufReader::new(gate.stdout.take().unwrap()).lines().map(Result::unwrap) {
-        // This is the last row of the round.
-        if line.starts_with("rare-inputs-5/seed-1 ") {
-            signal(Signal::TERM, gate.id());
-        }
-        report += &format!("{line}\n");
-    }
-
-    assert_eq!(gate.wait().unwrap().code(), Some(2), "{report}");
-    let next = "  next       quorate ci --property end-to-end --threads 2 --rounds 1\n";
-    for expected in ["\nINCOMPLETE: no violation found", " of 161 are exhausted", next] {
-        assert!(report.contains(expected), "{expected}: {report}");
-    }
-}
-
-#[test]
-fn a_promise_that_cannot_be_kept_is_refused_with_a_remedy() {
-    let mut session = Session::new("edits_no_promise");
-    session.write("mine.tla", "Mine == TRUE");
-    for (line, remedy) in [
-        ("ci --exhaust", "ci --exhaust --property end-to-end --rounds 7"),
-        (
-            "ci --property end-to-end --rounds 7 --exhaust --invariant mine.tla",
-            "ci --property end-to-end --rounds 7 --invariant mine.tla",
-        ),
-    ] {
-        let run = session.run(line);
-        run.must_fail(64);
-        assert!(run.stderr.ends_with(&format!("; try quorate {remedy}\n")), "{}", run.stderr);
-    }
-}
-
-#[test]
-fn a_sweep_beyond_its_budget_is_incomplete() {
-    let session = Session::new("edits_incomplete");
-    let line = "ci --property end-to-end --budget 1e-9s --junit junit.xml";
-    let run = run_in(&session.directory, quorate(), line);
-    assert_eq!(run.code, Some(2), "{}{}", run.stdout, run.stderr);
-    for expected in ["\nINCOMPLETE: no violation found", "exhausted  no model", "\n  never ran  "] {
-        assert!(run.stdout.contains(expected), "{expected}: {}", run.stdout);
-    }
-    assert!(run.stdout.contains("\n  own rules  INCOMPLETE: "), "{}", run.stdout);
-    assert!(!run.stdout.contains("safe"), "{}", run.stdout);
-    assert!(session.read("junit.xml").contains("name=\"3of4/change+read\""));
-    // The GitHub action takes this text for a check that has passed.
-    assert!(!session.read("junit.xml").contains("\"></testcase>"));
 }
 
 #[test]
@@ -140,7 +31,7 @@ fn an_end_to_end_simulation_looks_past_local_rules() {
     };
     assert!(!is_end_to_end(""));
     assert!(is_end_to_end("--property end-to-end"));
-    session.must_refuse(&["simulate --property end-to-end --formulas", "ci --property VoteOnce"]);
+    session.must_refuse(&["simulate --property end-to-end --formulas"]);
 }
 
 /// Copies the core into the folder of a session, with the line ends of Windows. Returns its folder.
@@ -170,7 +61,7 @@ fn no_command_gives_a_verdict_in_a_clone_with_another_core() {
         "replay run.txt",
         "inductive --states 1",
         "ci --budget 1ms",
-        "ci --property end-to-end --budget 1ms",
+        "gate --budget 1ms",
     ] {
         let run = session.run(line);
         run.must_fail(64);

@@ -20,6 +20,7 @@ mod edits;
 mod errors;
 mod explore;
 mod export;
+mod gate;
 mod history;
 mod inductive;
 mod invariants;

@@ -57,7 +57,7 @@ const CLASHES: &[&str] = &[
     "simulate --steps 10 --invariant own.tla --save own.tla",
     "simulate --steps 10 --save new --html new",
     "ci --budget 1s --invariant own.tla --junit own.tla",
-    "ci --budget 1s --junit counterexample.html",
+    "gate --budget 1s --junit counterexample.html",
     "explore run.txt --html link",
     "replay link --mermaid ./run.txt",
     "show leader_elected --from run.txt --save run.txt",

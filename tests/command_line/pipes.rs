@@ -42,7 +42,7 @@ fn properties_from_a_pipe_give_the_verdict_of_their_file() {
         "check pair --threads 1",
         "check pair --threads 1 --search disk",
         "ci --threads 1",
-        "ci --threads 1 --property end-to-end",
+        "gate --threads 1",
         "simulate --threads 1 --steps 500",
         "replay figure-8",
         &format!("audit {samples}/tests/samples/recordings"),

@@ -90,7 +90,7 @@ fn commands_scripts_and_json_are_not_wrapped() {
 fn a_junit_file_does_not_depend_on_the_terminal() {
     let session = Session::new("terminal_junit");
     session.write("empty.tla", EMPTY_LOGS);
-    let line = "ci --property end-to-end --invariant empty.tla --threads 1 --junit junit.xml";
+    let line = "gate --invariant empty.tla --threads 1 --junit junit.xml";
     let shown = on_terminal_in(&session.directory, line, 30, Command::stdout);
     assert!(shown.contains("VIOLATED Empty: the formula is\n"), "{shown}");
 

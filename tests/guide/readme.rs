@@ -39,7 +39,7 @@ const BEFORE_THE_EDIT: [(&str, Expected); 9] = [
     (FIRST_CHECK, Exits(0, "EXHAUSTED")),
     ("cargo quorate explore", Serves("http://127.0.0.1:")),
     ("cargo quorate check leader-change --invariant leaders.tla", Exits(1, "VIOLATED OneLeader")),
-    (GATE, Exits(0, "PASSED 7 rounds")),
+    (GATE, Exits(0, "PASSED: ")),
     ("cargo thin init n1.log n2.log n3.log", Exits(0, "")),
     ("cargo prove-core", Exits(0, "PROVED")),
     ("cargo run -- cluster", Serves(" leads in term ")),

@@ -8,7 +8,7 @@ use quorate_models::BOUNDS;
 const PAGE: Page = Page(include_str!("../../src/guide/reference_command_line.md"));
 
 /// The subcommands whose sections have a table of options. The others rely on their help.
-const WITH_TABLE: [&str; 4] = ["check", "simulate", "ci", "health"];
+const WITH_TABLE: [&str; 5] = ["check", "gate", "simulate", "ci", "health"];
 
 /// The options of `serve` that are not settings, and that only the help lists.
 const NOT_SETTINGS: [&str; 3] = ["--config FILE", "--init", "--stop-on-eof"];

@@ -9,10 +9,8 @@ pub fn is_progress(line: &str) -> bool {
         return true;
     }
 
-    // A report begins with the elapsed time. Only `quorate ci` prints `CHECK: STATES, TIME`.
-    let Some((label, report)) = line.split_once(": ") else { return false };
-    is_time(label)
-        || report.split_once(", ").is_some_and(|(states, time)| is_number(states) && is_time(time))
+    // A report begins with the elapsed time.
+    line.split_once(": ").is_some_and(|(label, _)| is_time(label))
 }
 
 fn is_time(text: &str) -> bool {
@@ -29,7 +27,7 @@ fn progress_is_told_from_results_and_errors() {
         "10.0 s: 3,125 states, depth 12",
         "10.1 s: 3,125 states (4 %), 240 s left, 309 a second, depth 12",
         "120.0 s: 3 of 7 queries",
-        "inductive-4: 1,500, 10.0 s",
+        "10.0 s: inductive-4: 1,500",
         "hint: the same check in fewer states: quorate check small --search covering",
     ] {
         assert!(is_progress(line), "{line}");

@@ -1,18 +1,18 @@
 name: quorate
-description: Checks a change of the protocol exhaustively, within a time budget
+description: Judges a change of the protocol with the gate, or checks that it is still Raft
 inputs:
   budget:
-    description: Time for all checks, like 10m
-    default: 10m
+    description: Time for all checks, like 45m; by default 30m for the gate, and 10m for all checks or if incomplete is allow
+    default: ""
   property:
-    description: Whether to check that the core is still Raft (all), or only that no client is harmed (end-to-end)
-    default: all
+    description: Whether to run the gate (end-to-end), or to check that the core is still Raft (all); by default end-to-end, unless incomplete is allow
+    default: ""
   rounds:
-    description: With end-to-end, the number of rounds that must all run within the budget; 7 if it is empty, unless incomplete is allow
+    description: With end-to-end, the number of rounds that must all run within the budget; by default 7, unless incomplete is allow
     default: ""
   exhaust:
-    description: With end-to-end, whether small-cluster and each pair of features on three servers are searched to the end after the rounds (true), as by cargo gate
-    default: "false"
+    description: With end-to-end, whether small-cluster and each pair of features on three servers are searched to the end (true or false); by default true, unless incomplete is allow
+    default: ""
   incomplete:
     description: Whether checks that do not fit into the budget fail the job (fail) or are warnings (allow); with rounds or exhaust they always fail it
     default: fail
@@ -29,6 +29,53 @@ outputs:
 runs:
   using: composite
   steps:
+    - name: Choose the command
+      id: choice
+      shell: bash
+      env:
+        BUDGET: ${{ inputs.budget }}
+        PROPERTY: ${{ inputs.property }}
+        ROUNDS: ${{ inputs.rounds }}
+        EXHAUST: ${{ inputs.exhaust }}
+        INCOMPLETE: ${{ inputs.incomplete }}
+      run: |
+        refuse() { echo "::error::$1"; exit 64; }
+        if [ "$INCOMPLETE" = allow ]; then
+          PROPERTY=${PROPERTY:-all}
+          EXHAUST=${EXHAUST:-false}
+        fi
+        case "$EXHAUST" in
+          "" | true | false) ;;
+          *) refuse "exhaust: expected true or false" ;;
+        esac
+
+        options=()
+        case "${PROPERTY:-end-to-end}" in
+          all)
+            command=ci
+            if [ -n "$ROUNDS" ] || [ "$EXHAUST" = true ]; then
+              refuse "rounds and exhaust belong to the gate; set property: end-to-end"
+            fi
+            if [ "$INCOMPLETE" = allow ]; then options+=(--allow-timeout); fi
+            ;;
+          end-to-end)
+            command=gate
+            if [ "$EXHAUST" = false ]; then options+=(--no-exhaust); fi
+            if [ -n "$ROUNDS" ]; then
+              options+=(--rounds "$ROUNDS")
+            elif [ "$INCOMPLETE" = allow ] && [ "$EXHAUST" = false ]; then
+              # These rounds end only with the budget.
+              options+=(--longer --allow-timeout)
+              BUDGET=${BUDGET:-10m}
+            fi
+            ;;
+          *) refuse "property: expected all or end-to-end" ;;
+        esac
+        if [ -n "$BUDGET" ]; then options+=(--budget "$BUDGET"); fi
+
+        echo "command=$command" >> "$GITHUB_OUTPUT"
+        # The step `Check` reads one option or value from each line.
+        for word in "${options[@]}"; do echo "$word"; done > "$RUNNER_TEMP/quorate-options"
     - name: Install the Rust toolchain
       shell: bash
       working-directory: ${{ inputs.directory }}
@@ -42,20 +89,19 @@ runs:
         path: |
           ~/.cargo/registry
           ${{ inputs.directory }}/target/release
-        key: quorate-${{ inputs.property }}-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles(format('{0}/Cargo.*', inputs.directory)) }}
+        key: quorate-${{ steps.choice.outputs.command }}-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles(format('{0}/Cargo.*', inputs.directory)) }}
     - name: Build
       shell: bash
       working-directory: ${{ inputs.directory }}
       env:
-        PROPERTY: ${{ inputs.property }}
+        COMMAND: ${{ steps.choice.outputs.command }}
       run: |
         # cargo compares times, and another job may have saved its build after this checkout.
         find src models proofs -type f -exec touch {} +
-        case "$PROPERTY" in
-          all) cargo build --release --locked --bin quorate ;;
-          # These checks need no servers.
-          end-to-end) cargo build --release --locked --bin quorate --no-default-features ;;
-          *) echo "::error::property: expected all or end-to-end"; exit 64 ;;
+        case "$COMMAND" in
+          ci) cargo build --release --locked --bin quorate ;;
+          # The gate needs no servers.
+          gate) cargo build --release --locked --bin quorate --no-default-features ;;
         esac
     # The build is saved before the check, because a job that finds a violation fails.
     - name: Save the build
@@ -71,32 +117,15 @@ runs:
       shell: bash
       working-directory: ${{ inputs.directory }}
       env:
-        BUDGET: ${{ inputs.budget }}
-        PROPERTY: ${{ inputs.property }}
-        ROUNDS: ${{ inputs.rounds }}
-        EXHAUST: ${{ inputs.exhaust }}
-        INCOMPLETE: ${{ inputs.incomplete }}
+        COMMAND: ${{ steps.choice.outputs.command }}
         JUNIT: ${{ runner.temp }}/quorate.xml
         PAGE: ${{ runner.temp }}/counterexample.html
       run: |
         echo "junit=$JUNIT" >> "$GITHUB_OUTPUT"
-        options=(--budget "$BUDGET" --junit "$JUNIT" --html "$PAGE")
-        if [ "$PROPERTY" != all ]; then options+=(--property "$PROPERTY"); fi
-        case "$EXHAUST" in
-          true) options+=(--exhaust); ROUNDS=${ROUNDS:-7} ;;
-          false) ;;
-          *) echo "::error::exhaust: expected true or false"; exit 64 ;;
-        esac
-        if [ -n "$ROUNDS" ]; then
-          options+=(--rounds "$ROUNDS")
-        elif [ "$INCOMPLETE" = allow ]; then
-          options+=(--allow-timeout)
-        elif [ "$PROPERTY" = end-to-end ]; then
-          # Without a number of rounds, the search only ends with its budget.
-          options+=(--rounds 7)
-        fi
+        options=(--junit "$JUNIT" --html "$PAGE")
+        while IFS= read -r word; do options+=("$word"); done < "$RUNNER_TEMP/quorate-options"
         status=0
-        target/release/quorate ci "${options[@]}" || status=$?
+        target/release/quorate "$COMMAND" "${options[@]}" || status=$?
         if [ -f "$PAGE" ]; then echo "page=$PAGE" >> "$GITHUB_OUTPUT"; fi
         exit "$status"
     - name: Attach the counterexample

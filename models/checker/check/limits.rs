@@ -68,6 +68,11 @@ pub fn memory_available() -> Option<u64> {
     Some(group.map_or(machine, |group| machine.min(group)))
 }
 
+/// Returns 90 % of the [available memory](memory_available) in bytes.
+pub fn default_memory_limit() -> Option<u64> {
+    memory_available().map(|bytes| bytes / 10 * 9)
+}
+
 /// Returns the peak memory of this process in bytes. Linux includes the peak before `exec`, which
 /// can be that of a large parent, so `/proc` is the first choice.
 #[cfg(unix)]

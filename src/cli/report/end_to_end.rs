@@ -9,13 +9,12 @@ use crate::cli::shell::values::one_of;
 use quorate_models::{
     Bounds, Counterexample, Engine, Limits, ModelCheck, StopReason, Stopper, Verdict,
 };
-use quorate_specification::convergence::CONVERGENCE;
-use quorate_specification::properties::{self, END_TO_END};
-use quorate_specification::{ASSERTIONS, FORMULAS, INVARIANT, property_names};
+use quorate_specification::ASSERTIONS;
+use quorate_specification::properties::END_TO_END;
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-// The option of `ci` and `simulate` that selects these properties.
+// The option of `simulate` that selects these properties.
 #[derive(clap::Args, Clone, Copy, Debug)]
 pub(crate) struct PropertyOption {
     /// Check only what clients rely on, to judge an edit of the protocol
@@ -50,13 +49,6 @@ pub(crate) enum EndToEnd {
     Violated(Box<Counterexample>),
     /// The search was stopped, for this reason.
     Incomplete(String),
-}
-
-/// Returns whether a property is a built-in rule whose violation may leave the guarantees intact.
-pub(crate) fn is_local(property: &str) -> bool {
-    property_names().chain([FORMULAS, INVARIANT]).any(|name| name == property)
-        && property != CONVERGENCE
-        && !properties::find(property).is_some_and(|property| property.end_to_end)
 }
 
 impl EndToEnd {
@@ -150,13 +142,7 @@ pub(crate) fn line(verdict: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Bounds, Duration, EndToEnd, Instant, Limits, Resources, Stopper, is_local};
-
-    #[test]
-    fn guarantees_and_unknown_properties_are_not_local() {
-        assert!(["CommittedDurable", "Refinement", "Invariant"].map(is_local) == [true; 3]);
-        assert!(["ElectionSafety", "Linearizability", "Mine"].map(is_local) == [false; 3]);
-    }
+    use super::{Bounds, Duration, EndToEnd, Instant, Limits, Resources, Stopper};
 
     #[test]
     fn only_a_complete_search_says_that_they_hold() {

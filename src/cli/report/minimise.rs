@@ -9,9 +9,6 @@ use quorate_models::simulation::{Failure, Settings};
 use quorate_specification::custom::EVALUATION;
 use std::time::{Duration, Instant};
 
-/// The time allowed for minimising a failure.
-pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(30);
-
 /// The greatest number of actions in the diagram of a failure that is not minimal.
 const MAX_DIAGRAM: usize = 200;
 

@@ -13,5 +13,6 @@ pub(crate) mod not_seen;
 pub(crate) mod outputs;
 pub(crate) mod page;
 pub(crate) mod properties;
+pub(crate) mod results;
 pub(crate) mod search;
 pub(crate) mod stale_read;

@@ -1,4 +1,4 @@
-//! The lines that describe an exhaustive search in the reports of `check`, `show` and `ci`.
+//! The lines that describe an exhaustive search in the reports of `check`, `show`, `gate` and `ci`.
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::text::{grouped, labelled};
@@ -85,16 +85,14 @@ pub(crate) fn repeated_rows(contradictions: &[Contradiction], width: usize) -> S
     contradictions.iter().map(row).collect()
 }
 
-/// Says why the story of a model no longer replays, and how to update it, if that is so.
-pub(crate) fn outdated_story(outcome: &CheckOutcome) -> Option<String> {
-    let why = outcome.product.as_ref()?.story_error.as_ref()?;
-    let story = outcome.report.missing.first()?;
-    Some(format!(
+/// Says `why` the story of a model no longer replays, and how to update it.
+pub(crate) fn outdated_story(story: &str, why: &str) -> String {
+    format!(
         "tests/scenarios/{story}.txt must show that the model is not vacuous, and fails: {why}. Edit it \
          until it is a run of your core. You may delete its lines that begin with `|`, which only \
          record states. If your variant cannot reach a goal, remove that goal from the model in \
          models/checker/named/list.rs."
-    ))
+    )
 }
 
 /// Returns the command of a stopped covering search with the network of facts, unless it has it.

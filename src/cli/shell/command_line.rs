@@ -50,6 +50,13 @@ impl CommandLine {
         CommandLine(line)
     }
 
+    /// Adds an option that takes no value.
+    pub(crate) fn with_flag(&self, flag: &str) -> CommandLine {
+        let mut line = self.without_flag(flag);
+        line.0.push(flag.into());
+        line
+    }
+
     /// Removes an option that takes no value.
     pub(crate) fn without_flag(&self, flag: &str) -> CommandLine {
         CommandLine(self.0.iter().filter(|word| *word != flag).cloned().collect())

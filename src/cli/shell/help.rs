@@ -16,7 +16,10 @@ const SMALL_CLUSTER: &str =
 /// The headings and their subcommands, as in `src/guide/reference_command_line.md`. Those of the full
 /// server come last.
 const GROUPS: [(&str, &[&str]); 6] = [
-    ("Check the protocol", &["check", "inductive", "simulate", "prove", "ci", "coverage", "list"]),
+    (
+        "Check the protocol",
+        &["check", "gate", "inductive", "simulate", "prove", "ci", "coverage", "list"],
+    ),
     ("Look at runs", &["show", "replay", "explore"]),
     ("Check recordings", &["audit", "history"]),
     ("Install", &["completions", "man"]),

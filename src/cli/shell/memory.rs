@@ -3,7 +3,7 @@
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::{count, memory};
-use quorate_models::{ProcessLimit, memory_available, memory_peak};
+use quorate_models::{ProcessLimit, default_memory_limit, memory_peak};
 use std::sync::Once;
 
 /// The bytes that a search allocates for its tables before it can be stopped.
@@ -23,14 +23,20 @@ const NO_LIMIT: &str = if IS_MEASURED {
     "warning: searches have no memory limit on Windows; for a large model, use --search disk or WSL"
 };
 
-/// Returns 90 % of the available memory in bytes. Warns once if the system does not report it.
+/// Returns the limit of a search in bytes. Warns if there is none.
 pub(crate) fn default_limit() -> Option<u64> {
+    warn_without_limit();
+    default_memory_limit()
+}
+
+/// Warns once if the system does not report its available memory.
+pub(crate) fn warn_without_limit() {
     static WARNING: Once = Once::new();
-    let available = memory_available();
-    if available.is_none() {
-        WARNING.call_once(|| note(NO_LIMIT));
-    }
-    available.map(|bytes| bytes / 10 * 9)
+    WARNING.call_once(|| {
+        if default_memory_limit().is_none() {
+            note(NO_LIMIT);
+        }
+    });
 }
 
 /// Fails if a limit of the process would abort a search at its start.

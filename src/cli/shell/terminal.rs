@@ -137,6 +137,8 @@ const BUILD_HINT_WITH_SERVERS: &str = "this build is not optimised, so it runs m
 /// seconds elsewhere.
 pub(crate) struct ProgressLine {
     is_terminal: bool,
+    /// The time between two lines, unless they go to a terminal.
+    log_interval: Duration,
     last: Option<Duration>,
     is_written: bool,
     /// Names the build that would do the work faster than an unoptimised one.
@@ -162,7 +164,17 @@ impl ProgressLine {
     /// Creates a progress line that appears as soon as there is something to show.
     pub(crate) fn at_once() -> ProgressLine {
         let is_terminal = io::stderr().is_terminal();
-        ProgressLine { is_terminal, last: None, is_written: false, hint: None }
+        let log_interval = Duration::from_secs(10);
+        ProgressLine { is_terminal, log_interval, last: None, is_written: false, hint: None }
+    }
+
+    /// Sets the time between two lines that do not go to a terminal.
+    pub(crate) const fn logging_every(self, log_interval: Duration) -> ProgressLine {
+        ProgressLine { log_interval, ..self }
+    }
+
+    pub(crate) const fn is_on_terminal(&self) -> bool {
+        self.is_terminal
     }
 
     /// Returns the advice to use an optimised build, if it is due.
@@ -179,7 +191,8 @@ impl ProgressLine {
                 note(hint);
             });
         }
-        let interval = Duration::from_millis(if self.is_terminal { 200 } else { 10_000 });
+        let interval =
+            if self.is_terminal { Duration::from_millis(200) } else { self.log_interval };
         // A second search counts its time from zero again.
         let last = self.last.map(|last| if elapsed < last { Duration::ZERO } else { last });
         if last.is_some_and(|last| elapsed.saturating_sub(last) < interval) {

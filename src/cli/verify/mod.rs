@@ -7,6 +7,7 @@ mod check;
 mod ci;
 mod coverage;
 pub(crate) mod explore;
+mod gate;
 mod history;
 mod inductive;
 mod list;
@@ -37,6 +38,7 @@ pub(crate) enum VerifyCommand {
     SimulateServers(simulate_servers::arguments::SimulateServersArguments),
     List(list::ListArguments),
     Replay(replay::ReplayArguments),
+    Gate(gate::arguments::GateArguments),
     Ci(ci::CiArguments),
     Audit(audit::AuditArguments),
     History(history::HistoryArguments),
@@ -56,6 +58,7 @@ impl VerifyCommand {
             | VerifyCommand::Simulate(_)
             | VerifyCommand::Replay(_)
             | VerifyCommand::Inductive(_)
+            | VerifyCommand::Gate(_)
             | VerifyCommand::Ci(_) => Some(IN_A_CLONE),
             #[cfg(feature = "servers")]
             VerifyCommand::SimulateServers(_) => Some("cargo run --release --"),
@@ -78,6 +81,7 @@ impl VerifyCommand {
             #[cfg(feature = "servers")]
             VerifyCommand::SimulateServers(arguments) => arguments.files(),
             VerifyCommand::Replay(arguments) => arguments.files(),
+            VerifyCommand::Gate(arguments) => arguments.files(),
             VerifyCommand::Ci(arguments) => arguments.files(),
             VerifyCommand::Audit(arguments) => arguments.files(),
             // These have no option that names an output file.
@@ -100,9 +104,10 @@ impl VerifyCommand {
             #[cfg(feature = "servers")]
             VerifyCommand::SimulateServers(arguments) => Some(arguments.format),
             VerifyCommand::Audit(arguments) => Some(arguments.format),
-            VerifyCommand::Show(_) | VerifyCommand::Replay(_) | VerifyCommand::Ci(_) => {
-                Some(Format::Human)
-            }
+            VerifyCommand::Show(_)
+            | VerifyCommand::Replay(_)
+            | VerifyCommand::Gate(_)
+            | VerifyCommand::Ci(_) => Some(Format::Human),
             // `explore` prints no report, and the others save no run.
             VerifyCommand::Explore(_)
             | VerifyCommand::List(_)
@@ -154,7 +159,8 @@ impl VerifyCommand {
             VerifyCommand::SimulateServers(arguments) => simulate_servers::run(&arguments, line),
             VerifyCommand::List(arguments) => list::run(&arguments),
             VerifyCommand::Replay(arguments) => replay::run(&arguments),
-            VerifyCommand::Ci(arguments) => ci::run(&arguments, line),
+            VerifyCommand::Gate(arguments) => gate::run(&arguments, line),
+            VerifyCommand::Ci(arguments) => ci::run(&arguments),
             VerifyCommand::Audit(arguments) => audit::run(&arguments),
             VerifyCommand::History(arguments) => history::run(&arguments, line),
             VerifyCommand::Inductive(arguments) => inductive::run(&arguments, line),

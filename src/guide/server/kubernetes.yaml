@@ -43,7 +43,7 @@ spec:
             - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: quorate } } }
       containers:
         - name: quorate
-          image: registry.example/quorate:0.3.0
+          image: registry.example/quorate:0.4.0
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           command: [quorate, serve]

@@ -8,7 +8,6 @@ use crate::cli::shell::memory;
 use crate::cli::shell::values::{self, Format, one_of};
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::selection::AnyName;
-use clap::{Command, FromArgMatches};
 use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{Assumption, Calm, Engine, Limits, NAMED, Named};
 use std::path::PathBuf;
@@ -154,8 +153,11 @@ impl CheckArguments {
             .writes("--coverage", self.coverage.as_deref())
     }
 
-    /// Parses arguments that this program has written itself.
+    /// Parses valid arguments.
+    #[cfg(test)]
     pub(crate) fn of(words: &str) -> CheckArguments {
+        use clap::{Command, FromArgMatches};
+
         let command = Command::new("check").no_binary_name(true).args_override_self(true);
         let command = <CheckArguments as clap::Args>::augment_args(command);
         let matches = command.try_get_matches_from(words.split_whitespace());

@@ -116,12 +116,12 @@ impl Finished<'_> {
         }
 
         let reach = "they include all reachable states, and some that no run reaches";
-        let goals = match product.story {
-            Some(story) => {
+        let goals = match (product.story, &product.story_error) {
+            (Some(story), _) => {
                 format!("none are searched; the story {story} stays within these bounds")
             }
-            None => search::outdated_story(&self.outcome)
-                .unwrap_or_else(|| "none are searched".to_owned()),
+            (None, Some(why)) => search::outdated_story(self.outcome.report.missing[0], why),
+            (None, None) => "none are searched".to_owned(),
         };
         line("groups", &format!("{groups}; {reach}"))
             + &line("goals", &goals)

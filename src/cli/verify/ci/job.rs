@@ -2,38 +2,25 @@
 
 use crate::cli::shell::invocation::{QUORATE, with_servers};
 use crate::cli::shell::text::labelled;
-use crate::cli::verify::ci::context::{Context, Request};
-use crate::cli::verify::ci::model;
-use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
-use crate::cli::verify::ci::simulation::Simulation;
-use crate::cli::verify::inductive::render::trace;
-use quorate_cluster::cold_sort;
-use quorate_models::inductive::{self, States, induct};
-use quorate_models::{NAMED, Named, Stopper};
-use std::time::Duration;
+use quorate_cluster::{Snapshots, SyncGranularity, cold_sort};
+use quorate_gate::checks::{Check, Induction, OwnProperties, Search, Simulation};
+use quorate_models::{Calm, Engine, Mode, ModelCheck, NAMED, Named};
+use quorate_specification::convergence::CONVERGENCE;
+use quorate_specification::custom::Properties;
 
 /// One check.
-#[derive(Clone)]
-pub(crate) struct Job {
-    pub(crate) name: &'static str,
-    /// An estimate of the CPU time in milliseconds. It decides only the order.
-    cost: u64,
-    work: Work,
+pub(super) enum Job {
+    /// A check of the protocol.
+    Protocol(Check),
+    /// A simulation of whole servers.
+    #[cfg(feature = "servers")]
+    Servers,
 }
 
-#[derive(Clone)]
-enum Work {
-    Inductive {
-        servers: u8,
-        states: u64,
-    },
-    Simulation(Simulation),
-    #[cfg(feature = "servers")]
-    Servers(std::ops::Range<u64>),
-    Model(&'static Named),
-    /// A model with other bounds, as arguments of `quorate check`.
-    Adapted(&'static str),
-    Liveness(&'static str),
+/// A job, with an estimate of its CPU time in milliseconds. That decides only the order.
+struct Estimated {
+    job: Job,
+    cost: u64,
 }
 
 /// The checks that run before all others, in this order. Each is the first to catch some mutation,
@@ -66,58 +53,11 @@ const FIRST: &[&str] = &[
 const TOO_LARGE: [&str; 4] =
     ["pending-write", "pending-crash", "small-cluster", "small-cluster-read"];
 
-/// The cheap ones among them that find the most violations of Raft's own rules.
-const SHORT: &[&str] =
-    &["small", "pair", "inductive", "inductive-4", "pre-vote-4", "shipped-small", "learners"];
-
-/// The checks besides the named models.
-const OTHERS: &[Job] = &[
-    // An inductive check finds most bugs within its first states, so these run early.
-    Job { name: "inductive", cost: 100, work: Work::Inductive { servers: 3, states: 500 } },
-    // Only an even number of servers tells half of them from a majority.
-    Job { name: "inductive-4", cost: 100, work: Work::Inductive { servers: 4, states: 500 } },
-    Job {
-        name: "inductive-long",
-        cost: 16_000,
-        work: Work::Inductive { servers: 3, states: 10_000 },
-    },
-    Job {
-        name: "inductive-4-long",
-        cost: 27_000,
-        work: Work::Inductive { servers: 4, states: 10_000 },
-    },
-    // A read that arrives while the leader's disk lags behind its commit index.
-    Job {
-        name: "slow-reads",
-        cost: 500,
-        work: Work::Adapted("reads --sync whole-queue --max-term 1 --elections 1 --max-log 1"),
-    },
-    // Pre-Vote hides some bugs of the election timer. The user's temporal formulas may need it, so
-    // this check leaves them out.
-    Job {
-        name: "live-paper",
-        cost: 100,
-        work: Work::Adapted(
-            "small --commands 0 --crashes 0 --pre-vote no --leader-timeouts no --convergence down",
-        ),
-    },
-    Job { name: "simulation", cost: 3_000, work: Work::Simulation(Simulation::new(5, 1, 200_000)) },
-    #[cfg(feature = "servers")]
-    Job { name: "servers", cost: 15_000, work: Work::Servers(1..41) },
-];
-
-/// The checks of Convergence and of temporal formulas: name, cost, and arguments of `quorate check`.
-const LIVENESS: [(&str, u64, &str); 5] = [
-    ("live-small", 600, "shipped-small --convergence"),
-    // Three voters and a learner: only here can a leader reach a learner, but no quorum.
-    ("live-4", 5_000, "learner-reads --max-term 1 --elections 1 --reads 0 --convergence two-way"),
-    ("live-learners", 1_500, "learners --convergence down"),
-    ("live-pre-vote", 2_000, "pre-vote --convergence"),
-    ("live-medium", 5_000, "shipped-medium --convergence down"),
-];
+/// The limit of a check with a `~>` formula, whose search of all states could use up the budget.
+const LEADS_TO_STATES: u64 = 10_000_000;
 
 /// Returns the rows of a report that name the checks which `ci` never runs.
-pub(crate) fn left_out() -> String {
+pub(super) fn left_out() -> String {
     let [others @ .., last] = TOO_LARGE;
     let models = format!("{} and {last}", others.join(", "));
     let mut rows =
@@ -131,97 +71,167 @@ pub(crate) fn left_out() -> String {
 
 impl Job {
     /// Returns all checks: those of [`FIRST`], and then the others by increasing cost.
-    pub(crate) fn all() -> Vec<Job> {
-        let models = NAMED.iter().filter(|named| !TOO_LARGE.contains(&named.name));
-        let models = models.map(|named| Job {
-            name: named.name,
-            cost: model::cost(named),
-            work: Work::Model(named),
-        });
-        let liveness =
-            LIVENESS.map(|(name, cost, words)| Job { name, cost, work: Work::Liveness(words) });
-        let mut jobs: Vec<Job> = OTHERS.iter().cloned().chain(models).chain(liveness).collect();
-        let rank = |job: &Job| FIRST.iter().take_while(|name| **name != job.name).count();
-        cold_sort(&mut jobs, |job| (rank(job), job.cost));
-        jobs
-    }
-
-    /// Returns checks that together take seconds.
-    pub(crate) fn short() -> Vec<Job> {
-        let mut jobs = Job::all();
-        jobs.retain(|job| SHORT.contains(&job.name));
-        for (name, servers) in [("rare-inputs-3", 3), ("rare-inputs-5", 5)] {
-            let simulation = Simulation::new(servers, 1, 50_000).with_rare_inputs();
-            jobs.push(Job { name, cost: 1_000, work: Work::Simulation(simulation) });
+    pub(super) fn all(custom: &Properties) -> Vec<Job> {
+        let mut jobs = other_checks();
+        #[cfg(feature = "servers")]
+        jobs.push(Estimated { job: Job::Servers, cost: 15_000 });
+        for model in NAMED.iter().filter(|model| !TOO_LARGE.contains(&model.name)) {
+            let check = Check::search(model.name, Search::named(model.name));
+            jobs.push(estimated(cost_of(model), check));
         }
-        jobs
+        jobs.extend(checks_of_liveness(custom));
+
+        let rank = |job: &Job| FIRST.iter().take_while(|name| **name != job.name()).count();
+        cold_sort(&mut jobs, |Estimated { job, cost }| (rank(job), *cost));
+        jobs.into_iter().map(|estimated| estimated.job).collect()
     }
 
-    /// Returns the check with these arguments of `quorate check`.
-    #[cfg(test)]
-    pub(crate) fn adapted(words: &'static str) -> Job {
-        Job { name: words, cost: 0, work: Work::Adapted(words) }
-    }
-
-    /// Returns whether the check begins in states that no run may reach.
-    pub(crate) fn is_inductive(&self) -> bool {
-        matches!(self.work, Work::Inductive { .. })
-    }
-
-    /// Returns whether the check evaluates the user's invariants and properties of steps.
-    pub(crate) const fn checks_formulas(&self) -> bool {
-        matches!(
-            self.work,
-            Work::Simulation(_) | Work::Model(_) | Work::Adapted(_) | Work::Liveness(_)
-        )
-    }
-
-    /// Returns whether the check evaluates the user's temporal formulas.
-    pub(crate) const fn checks_temporal_formulas(&self) -> bool {
-        matches!(self.work, Work::Liveness(_))
-    }
-
-    /// Runs the check for at most this time.
-    pub(crate) fn run(&self, limit: Duration, request: &Request, stopper: &Stopper) -> Outcome {
-        self.run_in(&Context::new(self.name, limit, request, stopper))
-    }
-
-    /// Runs the check within the limits of a context.
-    pub(crate) fn run_in(&self, context: &Context) -> Outcome {
-        let outcome = match &self.work {
-            Work::Inductive { servers, states } => run_inductive(*servers, *states, context),
-            Work::Simulation(simulation) => simulation.run(context),
+    pub(super) fn name(&self) -> &str {
+        match self {
+            Job::Protocol(check) => &check.name,
             #[cfg(feature = "servers")]
-            Work::Servers(seeds) => crate::cli::verify::ci::servers::run(seeds, context),
-            Work::Model(named) => model::run(named, context),
-            Work::Adapted(words) => model::run_adapted(words, context),
-            Work::Liveness(words) => model::run_liveness(words, context),
-        };
-        context.finish(outcome)
+            Job::Servers => "servers",
+        }
+    }
+
+    /// Returns the properties of the user that the job evaluates.
+    pub(super) const fn own_properties(&self) -> OwnProperties {
+        match self {
+            Job::Protocol(check) => check.own_properties,
+            #[cfg(feature = "servers")]
+            Job::Servers => OwnProperties::None,
+        }
     }
 }
 
-fn run_inductive(servers: u8, states: u64, context: &Context) -> Outcome {
-    let unknown = inductive::unknown_parts();
-    if !unknown.is_empty() {
-        return Outcome::incomplete(0, unknown.join("\n"));
+const fn estimated(cost: u64, check: Check) -> Estimated {
+    Estimated { job: Job::Protocol(check), cost }
+}
+
+/// Estimates the CPU time of a named model. Each set of servers needs a test of recovery.
+fn cost_of(model: &Named) -> u64 {
+    let check = ModelCheck::named(model);
+    let is_covered = check.chosen_engine() == Engine::Covering;
+    let states = check.recorded_states().or_else(|| model.recorded(Mode::Fast));
+    let sets = model.recorded_sets().unwrap_or(0);
+    let per_millisecond = if model.bounds.refinement && !is_covered { 60 } else { 500 };
+    states.map_or(u64::MAX, |states| states / per_millisecond + sets / 25)
+}
+
+/// Returns the checks of the protocol besides the named models and the checks of liveness.
+fn other_checks() -> Vec<Estimated> {
+    let inductive = |name, servers, states| Check::induction(name, Induction { servers, states });
+
+    // A read that arrives while the leader's disk lags behind its commit index.
+    let slow_reads = Search::named("reads").adapted(|bounds| {
+        bounds.sync = SyncGranularity::WholeQueue;
+        bounds.max_term = 1;
+        bounds.elections = 1;
+        bounds.max_log = 1;
+    });
+
+    // Pre-Vote hides some bugs of the election timer. The user's temporal formulas may need it, so
+    // this check leaves them out.
+    let mut paper = Search::named("small").adapted(|bounds| {
+        bounds.commands = 0;
+        bounds.crashes = 0;
+    });
+    paper.convergence = Some(Calm::DOWN);
+    paper.safeguards.pre_vote = false;
+    paper.safeguards.leader_timeouts = false;
+
+    vec![
+        // An inductive check finds most bugs within its first states, so these run early.
+        estimated(100, inductive("inductive", 3, 500)),
+        // Only an even number of servers tells half of them from a majority.
+        estimated(100, inductive("inductive-4", 4, 500)),
+        estimated(16_000, inductive("inductive-long", 3, 10_000)),
+        estimated(27_000, inductive("inductive-4-long", 4, 10_000)),
+        estimated(500, Check::search("slow-reads", slow_reads)),
+        estimated(100, Check::search("live-paper", paper)),
+        estimated(3_000, Check::simulation("simulation", Simulation::new(5, 1, 200_000))),
+    ]
+}
+
+/// Returns the checks of Convergence and of the user's temporal formulas.
+fn checks_of_liveness(custom: &Properties) -> [Estimated; 5] {
+    let live = |name, mut search: Search, calm: Option<Calm>| {
+        search.property = Some(CONVERGENCE);
+        search.convergence = Some(calm.unwrap_or(Calm::usual(search.bounds.servers)));
+        if custom.temporal().any(|formula| formula.reads().logs()) {
+            search.bounds.snapshots = Snapshots::Never;
+        }
+        if custom.temporal().any(|formula| formula.is_leads_to()) {
+            search.state_limit = Some(LEADS_TO_STATES);
+        }
+        Check::search(name, search).with(OwnProperties::All)
+    };
+
+    // Three voters and a learner: only here can a leader reach a learner, but no quorum.
+    let with_learner = Search::named("learner-reads").adapted(|bounds| {
+        bounds.max_term = 1;
+        bounds.elections = 1;
+        bounds.reads = 0;
+    });
+    [
+        estimated(600, live("live-small", Search::named("shipped-small"), None)),
+        estimated(5_000, live("live-4", with_learner, Some(Calm::TWO_WAY_CUTS))),
+        estimated(1_500, live("live-learners", Search::named("learners"), Some(Calm::DOWN))),
+        estimated(2_000, live("live-pre-vote", Search::named("pre-vote"), None)),
+        estimated(5_000, live("live-medium", Search::named("shipped-medium"), Some(Calm::DOWN))),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Check, Job, NAMED, Properties, left_out};
+    use crate::cli::verify::gate::commands::must_round_trip;
+    use quorate_gate::checks::{Budget, Context, Work};
+    use quorate_models::Stopper;
+    use std::time::Duration;
+
+    const READS_LOGS: &str = r"Empty == <>[](\A i \in Server : Len(log[i]) = 0)";
+
+    fn checks(custom: &Properties) -> Vec<Check> {
+        let check = |job| match job {
+            Job::Protocol(check) => Some(check),
+            #[cfg(feature = "servers")]
+            Job::Servers => None,
+        };
+        Job::all(custom).into_iter().filter_map(check).collect()
     }
 
-    let states = States::Random(states);
-    let plan = inductive::Plan { servers, terms: 3, logs: 3, seed: 1, states, without: None };
-    let result =
-        induct(&plan, context.threads, &context.stopper, &mut |states, _| context.watch(states));
-    let states = result.summary.states;
-    match &result.failure {
-        Some(found) => {
-            let next = format!("{QUORATE} inductive --servers {servers} --only {}", found.number);
-            Outcome::violated(&found.violation, states, &next, &trace(found))
+    #[test]
+    fn every_model_runs_or_is_named_and_inductive_checks_come_early() {
+        let jobs = Job::all(&Properties::default());
+        let names = Vec::from_iter(jobs.iter().map(Job::name));
+        let left_out = left_out();
+        for model in NAMED {
+            let is_left_out = left_out.split([' ', ',', ';', '\n']).any(|word| word == model.name);
+            assert_ne!(names.contains(&model.name), is_left_out, "{}", model.name);
         }
-        None if result.is_kept() => Outcome::passed("KEPT", states),
-        None if result.is_stopped => context.stopped(states),
-        None => {
-            let details = "no generated state satisfies the invariant\n".to_owned();
-            Outcome::new(Kind::Failed, VACUOUS, states, details)
+        let early: Vec<_> = names.iter().take_while(|name| **name != "smoke").collect();
+        assert!(early.contains(&&"inductive") && early.contains(&&"inductive-4"), "{names:?}");
+        assert_eq!(names.contains(&"servers"), cfg!(feature = "servers"));
+    }
+
+    #[test]
+    fn the_command_of_each_search_runs_that_search() {
+        for custom in [Properties::default(), Properties::parse(READS_LOGS).unwrap()] {
+            checks(&custom).iter().filter_map(Check::as_search).for_each(must_round_trip);
         }
+    }
+
+    #[test]
+    fn temporal_formulas_fail_the_checks_of_liveness() {
+        let custom = Properties::parse(READS_LOGS).expect("a formula");
+        let mut check =
+            checks(&custom).into_iter().find(|check| check.name == "live-small").unwrap();
+        let Work::Search(search) = &mut check.work else { panic!("no search") };
+        search.bounds.servers = 1;
+
+        let budget = Budget::begin(Duration::MAX, Stopper::default());
+        let outcome = check.run(&custom, &Context::new(&budget, 1, &|_| {}));
+        assert_eq!(outcome.ending.finding().expect("a violation").violation.property, "Empty");
     }
 }

@@ -2,9 +2,9 @@
 
 use super::question::{Answer, Origin, Question};
 use super::space::Space;
-use crate::cli::report::minimise::TIME_LIMIT;
 use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{count, grouped, seconds};
+use quorate_models::simulation::minimise::TIME_LIMIT;
 use quorate_models::simulation::minimise::minimise;
 use quorate_models::simulation::{Checks, Failure, Faults, Plan, Settings, simulate_with_settings};
 use quorate_models::{CheckOutcome, StopReason};

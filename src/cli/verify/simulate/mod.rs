@@ -12,6 +12,7 @@ use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
 use arguments::SimulateArguments;
+use quorate_models::simulation::minimise::TIME_LIMIT;
 use quorate_models::simulation::{Checks, Settings, SimulationResult, simulate_with_settings};
 use quorate_models::{Coverage, Stopper};
 use quorate_specification::ExtraCheck;
@@ -41,8 +42,8 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     let (outcome, is_complete) = execute(arguments, &stopper, settings);
     let elapsed = begun.elapsed();
     let failure = outcome.failure.as_deref();
-    let minimal = failure
-        .map(|failure| minimise::minimise(failure, settings, minimise::TIME_LIMIT, &stopper));
+    let minimal =
+        failure.map(|failure| minimise::minimise(failure, settings, TIME_LIMIT, &stopper));
     let checks = if arguments.refines() { arguments.plan().checks } else { Checks::Steps };
     let coverage = failure.is_none().then(|| Coverage::of_simulation(&outcome.summary, checks));
     let merged = coverage::merge(arguments.coverage.as_deref(), coverage)?;

@@ -1,5 +1,4 @@
-//! The steps `gate` and `edits`: test that `quorate ci --property end-to-end` judges the core and its
-//! edits rightly.
+//! The steps `gate` and `edits`: test that `quorate gate` judges the core and its edits rightly.
 //!
 //! The command gets no hint from the header of a patch. It must refute each patch that is known to
 //! harm clients, with a command that repeats the violation. It must not refute a safe variant.
@@ -22,13 +21,10 @@ pub(super) const SKIPS_TERMS: &str = "owned_by_rank";
 const UNIT: &str = "check standard --search covering --threads 1";
 
 /// The command under test. Its limits follow.
-const JUDGE: &str = "ci --property end-to-end --threads 1";
+const JUDGE: &str = "gate --threads 1";
 
-/// The checks of `cargo gate`. Other steps share the cores, so the budget is larger.
-const GATE: &str = "ci --property end-to-end --rounds 7 --exhaust --budget 1h";
-
-/// The rounds within which each harmful edit must be refuted, as in `cargo gate`.
-const HARMFUL_ROUNDS: u32 = 7;
+/// The whole gate. Other steps share the cores, so the budget is larger.
+const GATE: &str = "gate --budget 1h";
 
 /// The mutation that no round refutes, but the search of `small-cluster` after them.
 const BEYOND_THE_ROUNDS: &str = "trust_the_log_of_the_last_leader";
@@ -84,21 +80,16 @@ impl Judge<'_> {
     /// Requires a pass, and so that no promised model is vacuous. Prints what it has covered.
     pub(super) fn passes_the_gate(&self) -> Result<(), String> {
         let report = self.run(GATE, 0)?;
-        let (_, coverage) = report.rsplit_once("\n\n").unwrap_or_default();
-        print!("{coverage}");
-        if !report.lines().any(|row| row.starts_with("small-cluster ") && row.contains(" SAFE ")) {
-            return Err(format!("`{GATE}` has not searched small-cluster"));
+        print!("{report}");
+        if !report.starts_with("PASSED: ") {
+            return Err(format!("`{GATE}` has left something out"));
         }
         Ok(())
     }
 
     /// Requires a violation that the printed command repeats. Returns the time to the verdict.
     pub(super) fn refutes(&self, patch: &str) -> Result<Duration, String> {
-        let extent = if patch == BEYOND_THE_ROUNDS {
-            "--rounds 1 --exhaust".to_owned()
-        } else {
-            format!("--rounds {HARMFUL_ROUNDS}")
-        };
+        let extent = if patch == BEYOND_THE_ROUNDS { "--rounds 1" } else { "--no-exhaust" };
         let begun = Instant::now();
         let report = self.run(&format!("{JUDGE} --budget 1h {extent}"), 1)?;
         let time = begun.elapsed();

@@ -78,10 +78,7 @@ fn changed_count_names_both_counts() {
     let found = checked("pair", &Named { name: "small", ..*model("pair") });
     assert!(found.text.contains("\n  not seen   two leaders at once"), "{}", found.text);
     let verdict = "COUNT CHANGED: 3,125 states are recorded, not 2,897";
-    assert_eq!(
-        (found.verdict.as_str(), found.next.as_str()),
-        (verdict, "quorate ci --property end-to-end --rounds 7 --exhaust --budget 30m")
-    );
+    assert_eq!((found.verdict.as_str(), found.next.as_str()), (verdict, "quorate gate"));
     assert_eq!(found.json["verdict"], "count changed");
 }
 

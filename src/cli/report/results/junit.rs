@@ -1,8 +1,8 @@
-//! Renders the results of `quorate ci` as JUnit XML. Checks that are incomplete or were not run
+//! Renders the results of checks as JUnit XML. Checks that are incomplete or were not run
 //! count as skipped tests.
 
+use super::row::{Kind, Row};
 use crate::cli::shell::escape;
-use crate::cli::verify::ci::outcome::{Kind, Outcome};
 use std::fmt::Write;
 
 /// Escapes a text for XML and HTML. XML has no form of most control characters, U+FFFE and U+FFFF.
@@ -17,17 +17,20 @@ pub(super) fn escaped(text: &str) -> String {
 }
 
 /// Returns the results as a document.
-pub(crate) fn xml(outcomes: &[Outcome]) -> String {
-    let failures = outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed).count();
-    let passed = outcomes.iter().filter(|outcome| outcome.kind == Kind::Passed).count();
-    let (tests, skipped) = (outcomes.len(), outcomes.len() - failures - passed);
+pub(super) fn xml(rows: &[Row]) -> String {
+    let failures = rows.iter().filter(|row| row.kind() == Kind::Failed).count();
+    let passed = rows.iter().filter(|row| row.kind() == Kind::Passed).count();
+    let tests = rows.len();
+    let skipped = tests - failures - passed;
     let mut out = format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
          <testsuite name=\"quorate\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"{skipped}\">\n"
     );
-    for Outcome { name, kind, verdict, elapsed, details, .. } in outcomes {
-        let (details, time) = (escaped(details), elapsed.as_secs_f64());
-        let result = match kind {
+    for row @ Row { name, status, elapsed, .. } in rows {
+        let verdict = status.verdict();
+        let details = escaped(&row.text());
+        let time = elapsed.as_secs_f64();
+        let result = match row.kind() {
             Kind::Passed => String::new(),
             Kind::Failed => format!("<failure message=\"{verdict}\">{details}</failure>"),
             Kind::Incomplete | Kind::NotRun => {

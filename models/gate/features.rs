@@ -1,44 +1,34 @@
-//! The features of Raft that the sweep combines.
+//! The features of Raft that the gate combines.
 //!
 //! A feature raises a few bounds, including the length of logs if it appends entries. It also names
 //! the evidence that it has happened, because a search without that evidence says nothing about it.
 //!
-//! If the sweep misses a bug, add the feature that the bug needs. Never add a model for one bug: the
+//! If the gate misses a bug, add the feature that the bug needs. Never add a model for one bug: the
 //! next edit has another.
 
+use crate::checks::Evidence;
 use quorate_cluster::{Action, Changes, Snapshots, State, SyncGranularity};
 use quorate_core::{CommitNotice, Index};
 use quorate_models::{ANY, Bounds};
 use quorate_specification::Transition;
 
 /// A part of the protocol, or a fault, that the smallest model leaves out.
-pub(super) struct Feature {
-    pub(super) name: &'static str,
-    pub(super) enable: fn(&mut Bounds),
-    pub(super) evidence: Evidence,
+pub(crate) struct Feature {
+    pub(crate) name: &'static str,
+    pub(crate) enable: fn(&mut Bounds),
+    pub(crate) evidence: Evidence,
     /// The features of a family set the same bounds, so a model has at most one of them.
-    pub(super) family: Option<Family>,
+    pub(crate) family: Option<Family>,
     /// The initial voters without which it cannot happen.
-    pub(super) min_voters: u8,
+    pub(crate) min_voters: u8,
     /// About the factor by which it multiplies the time of a search of three servers. It decides the
-    /// round of a model, but not what `--exhaust` covers.
-    pub(super) growth: f64,
-}
-
-/// Shows that something has happened in a search.
-#[derive(Clone, Copy)]
-pub(super) enum Evidence {
-    /// The search has reached this goal.
-    Goal(&'static str),
-    /// A step has passed this test, which reads only the acting server.
-    Step(fn(&Transition<'_>) -> bool),
-    /// A run has this many terms, and a leader in the last. Their numbers need not be consecutive.
-    Terms(u64),
+    /// round of a model, but not what the gate promises.
+    pub(crate) growth: f64,
 }
 
 /// A group of features that exclude each other.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Family {
+pub(crate) enum Family {
     Elections,
     Membership,
     Reads,
@@ -46,7 +36,7 @@ pub(super) enum Family {
 }
 
 /// All features.
-pub(super) const FEATURES: &[Feature] = &[
+pub(crate) const FEATURES: &[Feature] = &[
     Feature {
         name: "change",
         enable: |bounds| {

@@ -1,15 +1,16 @@
-//! The models of the sweep: one for each feature and each pair of features on each small cluster,
+//! The models of the gate: one for each feature and each pair of features on each small cluster,
 //! the cheap triples of features, and the named models.
 
-use super::features::{Evidence, FEATURES, Family, Feature};
+use crate::checks::{Check, Evidence, OwnProperties, Requirement, Search};
+use crate::features::{FEATURES, Family, Feature};
 use quorate_cluster::{NetworkKind, SyncGranularity, cold_sort};
-use quorate_models::{BOUNDS, Bounds, Mode, NAMED, Named};
-use std::fmt::Write;
+use quorate_models::{Bounds, Engine, Mode, NAMED, Named};
+use quorate_specification::properties::END_TO_END;
 use std::ops::RangeInclusive;
 
 /// The sizes of the generated clusters. Only four servers tell half of the voters from a majority,
 /// and let a cluster of three grow.
-pub(super) const SERVERS: RangeInclusive<u8> = 2..=4;
+const SERVERS: RangeInclusive<u8> = 2..=4;
 
 /// The bounds without any feature. A leader commits its no-op and is replaced, while the network
 /// loses, repeats and reorders messages.
@@ -38,38 +39,38 @@ const SERVERS_OF_PROMISE: u8 = 3;
 /// recorded count is twice that, because it includes the refinement.
 const SIZE_OF_SINGLE: u64 = 57_342;
 
+/// The estimated size of `small-cluster`, whose product search counts no states.
+const SIZE_OF_SMALL_CLUSTER: u64 = 15_000_000;
+
 /// The goals that each generated model must reach.
 const BASE_GOALS: [&str; 2] = ["noop_committed", "leader_after_leader"];
 
 /// The named model whose bounds the command line of a generated model overrides.
 const OVERRIDDEN: &str = "elections";
 
-/// A model that the sweep searches.
-#[derive(Clone)]
-pub(super) struct Model {
-    pub(super) name: String,
-    pub(super) origin: Origin,
-    /// The arguments of `quorate check` that select it.
-    pub(super) arguments: String,
-    /// What must happen in its search, each with its name.
-    pub(super) required: Vec<(&'static str, Evidence)>,
+/// A model that the gate searches.
+#[derive(Clone, Debug)]
+pub(crate) struct Model {
+    /// Its search, without a limit of states.
+    pub(crate) check: Check,
+    pub(crate) origin: Origin,
     /// An estimate of the work of its search, in states of average cost.
-    pub(super) size: u64,
-    /// The value of `--search` for it.
-    pub(super) search: &'static str,
-    /// Whether `--exhaust` searches it to its end, whatever its size is.
-    pub(super) is_promised: bool,
+    pub(crate) size: u64,
+    /// Whether the whole gate searches it to its end, whatever its size is.
+    pub(crate) is_promised: bool,
 }
 
-/// Where a model comes from.
+/// Where a model comes from, which decides its position in a round.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Origin {
-    Generated { servers: u8 },
+pub(crate) enum Origin {
+    Generated,
     Named,
+    /// It belongs to no round, because only the product search can finish it.
+    SmallCluster,
 }
 
 /// Returns the generated models, the smallest first.
-pub(super) fn generated() -> Vec<Model> {
+pub(crate) fn generated() -> Vec<Model> {
     let mut models = Vec::new();
     let mut add = |features: &[&Feature], bounds: &Bounds, is_promised: bool| {
         let is_possible = features.iter().all(|feature| feature.min_voters <= bounds.voters);
@@ -99,18 +100,28 @@ pub(super) fn generated() -> Vec<Model> {
 }
 
 /// Returns the named models that an exact search can finish, the smallest first.
-pub(super) fn named() -> Vec<Model> {
+pub(crate) fn named() -> Vec<Model> {
     let exact = NAMED.iter().filter(|model| !model.uses_product_by_default());
     let mut models: Vec<Model> = exact.map(Model::of_named).collect();
     cold_sort(&mut models, |model| model.size);
     models
 }
 
-/// Returns the model of the small cluster, which only the product search can finish. It is promised,
-/// and fits into no round. That search has no goals, and replays a story instead.
-pub(super) fn small_cluster() -> Model {
-    let model = Model::of_named(quorate_models::find("small-cluster").expect("a named model"));
-    Model { required: Vec::new(), size: u64::MAX, search: "product", is_promised: true, ..model }
+/// Returns the model of the small cluster. Its product search takes no properties of the user. It
+/// has no goals, and replays a story instead.
+pub(crate) fn small_cluster() -> Model {
+    let search = Search { engine: Engine::Product, ..end_to_end("small-cluster") };
+    Model {
+        check: Check::search("small-cluster", search).with(OwnProperties::None),
+        origin: Origin::SmallCluster,
+        size: SIZE_OF_SMALL_CLUSTER,
+        is_promised: true,
+    }
+}
+
+/// Returns the covering search of a named model for the end-to-end properties.
+fn end_to_end(model: &str) -> Search {
+    Search { property: Some(END_TO_END), engine: Engine::Covering, ..Search::named(model) }
 }
 
 /// Returns each feature alone, each pair of features that do not exclude each other, and each such
@@ -119,9 +130,9 @@ fn combinations() -> Vec<Vec<&'static Feature>> {
     let third = FEATURES.iter().find(|feature| feature.name == IN_EACH_TRIPLE).expect("a feature");
 
     let mut combinations = Vec::new();
-    for (place, first) in FEATURES.iter().enumerate() {
+    for (index, first) in FEATURES.iter().enumerate() {
         combinations.push(vec![first]);
-        for second in &FEATURES[place + 1..] {
+        for second in &FEATURES[index + 1..] {
             if first.family.is_some() && first.family == second.family {
                 continue;
             }
@@ -138,15 +149,18 @@ impl Model {
     fn of_features(features: &[&Feature], bounds: &Bounds) -> Model {
         let Bounds { servers, voters, .. } = *bounds;
         let names = Vec::from_iter(features.iter().map(|feature| feature.name)).join("+");
-        let mut required = required_goals(&BASE_GOALS);
-        required.extend(features.iter().map(|feature| (feature.name, feature.evidence)));
+
+        let goals = BASE_GOALS.map(|name| Requirement { name, evidence: Evidence::Goal(name) });
+        let mut required = goals.to_vec();
+        for Feature { name, evidence, .. } in features {
+            required.push(Requirement { name, evidence: *evidence });
+        }
+
+        let search = Search { bounds: *bounds, required, ..end_to_end(OVERRIDDEN) };
         Model {
-            name: format!("{voters}of{servers}/{names}"),
-            origin: Origin::Generated { servers },
-            arguments: arguments(bounds),
-            required,
+            check: Check::search(&format!("{voters}of{servers}/{names}"), search),
+            origin: Origin::Generated,
             size: estimated_size(features, bounds),
-            search: "covering",
             is_promised: false,
         }
     }
@@ -154,36 +168,16 @@ impl Model {
     fn of_named(model: &Named) -> Model {
         let recorded = model.recorded_covering().or_else(|| model.recorded(Mode::Fast));
         Model {
-            name: model.name.into(),
+            check: Check::search(model.name, end_to_end(model.name)),
             origin: Origin::Named,
-            arguments: model.name.into(),
-            required: required_goals(model.required),
             size: if model.name == "single" { SIZE_OF_SINGLE } else { recorded.unwrap_or(0) },
-            search: "covering",
             is_promised: false,
         }
     }
 }
 
-fn required_goals(goals: &[&'static str]) -> Vec<(&'static str, Evidence)> {
-    goals.iter().map(|goal| (*goal, Evidence::Goal(goal))).collect()
-}
-
-/// Returns the arguments of `quorate check` for these bounds.
-fn arguments(bounds: &Bounds) -> String {
-    let defaults = quorate_models::find(OVERRIDDEN).expect("a named model").bounds;
-    let mut arguments = OVERRIDDEN.to_owned();
-    for bound in BOUNDS {
-        let value = bound.show(bounds);
-        if value != bound.show(&defaults) {
-            let _ = write!(arguments, " --{} {value}", bound.flag);
-        }
-    }
-    arguments
-}
-
 /// Estimates the size of a generated model. Features multiply the work, and do so more in a
-/// larger cluster. The numbers are a rough fit to the times that the sweep prints.
+/// larger cluster. The numbers are a rough fit to the times that `quorate gate -v` prints.
 fn estimated_size(features: &[&Feature], bounds: &Bounds) -> u64 {
     let (without_features, exponent) = match (bounds.voters, bounds.servers) {
         (1, 2) => (9.0, 0.6),
@@ -195,4 +189,57 @@ fn estimated_size(features: &[&Feature], bounds: &Bounds) -> u64 {
     };
     let growth: f64 = features.iter().map(|feature| feature.growth).product();
     (without_features * growth.powf(exponent)) as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::generated;
+    use crate::checks::{Absence, Ending, Evidence};
+    use crate::features::FEATURES;
+    use crate::testing::{adapted, bounds_of, model, outcome_of};
+    use quorate_models::Bounds;
+    use quorate_specification::reachability;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn each_pair_has_a_model_on_each_cluster_and_the_smallest_is_first() {
+        let models = generated();
+        let names = BTreeSet::from_iter(models.iter().map(|model| model.check.name.as_str()));
+        assert_eq!(names.len(), models.len());
+        for cluster in ["1of2", "2of2", "2of3", "3of3", "3of4", "4of4"] {
+            assert!(names.contains(format!("{cluster}/change+read").as_str()), "{cluster}");
+        }
+        assert!(!names.contains("3of3/change+joint") && !names.contains("2of3/command+read"));
+        assert!(names.contains("3of3/restarts+any-snapshot+command"));
+        assert!(!names.contains("4of4/restarts+any-snapshot+command"));
+        assert!(models.is_sorted_by_key(|model| model.size));
+    }
+
+    #[test]
+    fn a_pair_has_the_log_entries_of_both_features() {
+        let bounds = bounds_of("3of4/joint+command");
+        assert_eq!((bounds.voters, bounds.servers, bounds.changes, bounds.commands), (3, 4, 1, 1));
+        assert_eq!(bounds.max_log, 5, "two no-ops, two configurations and a command");
+    }
+
+    #[test]
+    fn each_feature_happens_in_its_own_model_and_not_without_it() {
+        let without_features = Bounds { reads: 0, elections: 1, ..bounds_of("2of2/read") };
+        for feature in FEATURES {
+            if let Evidence::Goal(goal) = feature.evidence {
+                assert!(reachability::find(goal).is_some(), "{goal}");
+            }
+            let voters = if feature.name == "learner" { 1 } else { 2 };
+            let name = format!("{voters}of2/{}", feature.name);
+            let ending = outcome_of(&model(&name).check).ending;
+            assert!(matches!(ending, Ending::Exhausted), "{name}: {ending:?}");
+
+            let vacuous = adapted(&name, |bounds| *bounds = without_features);
+            let Ending::Vacuous(Absence::Events(missing)) = outcome_of(&vacuous.check).ending
+            else {
+                panic!("{name} is not vacuous without its feature");
+            };
+            assert!(missing.contains(&feature.name), "{missing:?}");
+        }
+    }
 }

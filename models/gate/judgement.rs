@@ -1,0 +1,213 @@
+//! The result of the gate, and the rule that decides its verdict.
+//!
+//! **The gate passes only if each check has done its [`Duty`], and each property was tested.**
+
+use crate::checks::{Ending, Finding, NotRun};
+use crate::{Duty, OwnRules, Record, services};
+use quorate_models::StopReason;
+use quorate_specification::custom::Properties;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The result of the gate.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Judgement {
+    /// The verdict.
+    pub verdict: GateVerdict,
+    /// The last search of each model, including those that never ran, and then the other checks.
+    pub records: Vec<Record>,
+    /// What the gate has seen of Raft's own rules.
+    pub own_rules: OwnRules,
+    /// The properties of your own, which list those that went [unchecked](Properties::unchecked).
+    pub properties: Properties,
+    /// The number of rounds that a gate without [`exhaust`](crate::Gate::exhaust) would have
+    /// finished.
+    pub finished_rounds: u32,
+    /// The duration of the gate.
+    pub elapsed: Duration,
+}
+
+impl Judgement {
+    /// Returns the check that has found a violation, and that violation.
+    pub fn violation(&self) -> Option<(&Record, &Finding)> {
+        violation_in(&self.records)
+    }
+}
+
+/// The verdict of the gate.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum GateVerdict {
+    /// Each check has done its duty, and none has found a violation.
+    Passed,
+    /// A run violates this property.
+    Violated(&'static str),
+    /// The core serves no client. Each text completes the sentence "No run has ...".
+    Unserved(Vec<&'static str>),
+    /// No violation was found, but the gate has not checked all that it should, for these reasons.
+    Incomplete(BTreeSet<Gap>),
+}
+
+/// A reason why the gate is incomplete.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Gap {
+    /// The budget has ended.
+    Time,
+    /// A search has reached the memory limit.
+    Memory,
+    /// The user has interrupted the gate.
+    Interrupt,
+    /// A check cannot reach a verdict.
+    Undecided,
+    /// Something never happened in a promised model.
+    Vacuous,
+    /// A property of your own was not tested.
+    Unchecked,
+}
+
+/// Decides the verdict. `halt` is the reason why a check that was due did not begin, if there is
+/// one.
+pub(crate) fn decide(
+    records: &[Record],
+    halt: Option<NotRun>,
+    properties: &Properties,
+) -> GateVerdict {
+    if let Some((_, finding)) = violation_in(records) {
+        return GateVerdict::Violated(finding.violation.property);
+    }
+
+    if halt == Some(NotRun::Violation) {
+        return GateVerdict::Unserved(services::missing(records));
+    }
+
+    let mut gaps = BTreeSet::from_iter(halt.map(gap_of_halt));
+    for Record { duty, outcome, .. } in records {
+        gaps.extend(gap_of(*duty, &outcome.ending, halt));
+    }
+    if properties.must_all_be_checked().is_err() {
+        gaps.insert(Gap::Unchecked);
+    }
+    if gaps.is_empty() { GateVerdict::Passed } else { GateVerdict::Incomplete(gaps) }
+}
+
+fn violation_in(records: &[Record]) -> Option<(&Record, &Finding)> {
+    records.iter().find_map(|record| Some((record, record.outcome.ending.finding()?)))
+}
+
+/// Returns the reason why a check without a violation has not done its duty, if there is one.
+pub(crate) fn gap_of(duty: Duty, ending: &Ending, halt: Option<NotRun>) -> Option<Gap> {
+    use StopReason::{Interrupted, Memory, Panicked, Process, States, Time};
+
+    match (ending, duty) {
+        (Ending::Exhausted | Ending::Safe | Ending::Simulated | Ending::Kept, _) => None,
+        (Ending::Violated(_), _) => None,
+
+        (Ending::Vacuous(_), Duty::Promised) => Some(Gap::Vacuous),
+        (Ending::Vacuous(_), Duty::Tried | Duty::Optional) => None,
+
+        // Only a halt keeps a promised model from its search without this limit.
+        (Ending::Stopped(States(_)), Duty::Promised) => {
+            Some(halt.map_or(Gap::Undecided, gap_of_halt))
+        }
+        (Ending::Stopped(States(_)), Duty::Tried | Duty::Optional) => None,
+
+        (Ending::Stopped(Time(_) | Memory(_)) | Ending::NotRun(_), Duty::Optional) => None,
+        (Ending::Stopped(Time(_)), _) => Some(Gap::Time),
+        (Ending::Stopped(Memory(_)), _) => Some(Gap::Memory),
+        (Ending::NotRun(why), _) => Some(gap_of_halt(*why)),
+        (Ending::Stopped(Interrupted), _) => Some(Gap::Interrupt),
+
+        (Ending::Stopped(Process(_) | Panicked), _) => Some(Gap::Undecided),
+        (Ending::Undecided(_) | Ending::CountChanged(..), _) => Some(Gap::Undecided),
+    }
+}
+
+const fn gap_of_halt(why: NotRun) -> Gap {
+    match why {
+        NotRun::Budget => Gap::Time,
+        NotRun::Interrupted => Gap::Interrupt,
+        NotRun::Violation | NotRun::LaterRound => Gap::Undecided,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duty, Ending, Gap, GateVerdict, NotRun, Properties, Record, StopReason, decide};
+    use crate::checks::{Absence, Outcome};
+    use crate::testing::{model, outcome_of, wiped};
+    use std::time::Duration;
+
+    fn record(duty: Duty, ending: Ending) -> Record {
+        Record { check: model("2of2/read").check, duty, outcome: Outcome::new(ending, 0) }
+    }
+
+    fn verdict(gaps: &[Gap]) -> GateVerdict {
+        match gaps {
+            [] => GateVerdict::Passed,
+            _ => GateVerdict::Incomplete(gaps.iter().copied().collect()),
+        }
+    }
+
+    #[test]
+    fn each_ending_counts_by_its_duty() {
+        use Gap::{Interrupt, Memory, Time, Undecided, Vacuous};
+        let stopped = Ending::Stopped;
+
+        // The gap of a promised, a tried and an optional check.
+        let cases = [
+            (Ending::Exhausted, [None; 3]),
+            (Ending::Safe, [None; 3]),
+            (Ending::Simulated, [None; 3]),
+            (Ending::Kept, [None; 3]),
+            (Ending::Vacuous(Absence::Events(vec!["read"])), [Some(Vacuous), None, None]),
+            (Ending::Vacuous(Absence::Story("a", "b".into())), [Some(Vacuous), None, None]),
+            (stopped(StopReason::States(1)), [Some(Undecided), None, None]),
+            (stopped(StopReason::Time(Duration::ZERO)), [Some(Time), Some(Time), None]),
+            (stopped(StopReason::Memory(1)), [Some(Memory), Some(Memory), None]),
+            (stopped(StopReason::Interrupted), [Some(Interrupt); 3]),
+            (stopped(StopReason::Panicked), [Some(Undecided); 3]),
+            (Ending::Undecided("why".into()), [Some(Undecided); 3]),
+            (Ending::NotRun(NotRun::Budget), [Some(Time), Some(Time), None]),
+            (Ending::NotRun(NotRun::Interrupted), [Some(Interrupt), Some(Interrupt), None]),
+            (Ending::NotRun(NotRun::LaterRound), [Some(Undecided), Some(Undecided), None]),
+        ];
+        let passed = record(Duty::Promised, Ending::Exhausted);
+        for (ending, gaps) in cases {
+            for (duty, gap) in [Duty::Promised, Duty::Tried, Duty::Optional].into_iter().zip(gaps) {
+                let other =
+                    Record { duty, outcome: Outcome::new(ending.clone(), 0), ..passed.clone() };
+                let decided = decide(&[passed.clone(), other], None, &Properties::default());
+                assert_eq!(decided, verdict(gap.as_slice()), "{ending:?}, {duty:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_check_that_was_due_but_did_not_begin_prevents_a_pass() {
+        for ending in [Ending::Exhausted, Ending::Stopped(StopReason::States(1))] {
+            let records = [record(Duty::Promised, ending)];
+            let after = |halt| decide(&records, Some(halt), &Properties::default());
+            assert_eq!(after(NotRun::Budget), verdict(&[Gap::Time]));
+            assert_eq!(after(NotRun::Interrupted), verdict(&[Gap::Interrupt]));
+        }
+    }
+
+    #[test]
+    fn an_unchecked_property_prevents_a_pass_and_hides_no_other_gap() {
+        let mut properties = Properties::default();
+        properties.give_up("Mine", "why");
+        assert_eq!(decide(&[], None, &properties), verdict(&[Gap::Unchecked]));
+        let both = verdict(&[Gap::Time, Gap::Unchecked]);
+        assert_eq!(decide(&[], Some(NotRun::Budget), &properties), both);
+    }
+
+    #[test]
+    fn a_violation_outweighs_each_gap_even_in_an_optional_check() {
+        let violated = outcome_of(&wiped("2of2/split-vote").check).ending;
+        let property = violated.finding().expect("a violation").violation.property;
+        let stopped = Ending::Stopped(StopReason::Interrupted);
+        let records = [record(Duty::Promised, stopped), record(Duty::Optional, violated)];
+        let decided = decide(&records, Some(NotRun::Budget), &Properties::default());
+        assert_eq!(decided, GateVerdict::Violated(property));
+    }
+}

@@ -1,0 +1,132 @@
+//! A short search for a violation of Raft's own rules.
+//!
+//! An unsafe edit often breaks such a rule within a few steps, but harms a client only beyond the
+//! bounds of the gate. Safe variants break these rules too. **So a broken rule is only a remark: it
+//! does not change the verdict.**
+//!
+//! The inductive checks need no long run to reach a rare situation, so they precede the rounds. The
+//! other checks follow a pass.
+
+use crate::Record;
+use crate::checks::{Check, Ending, Induction, OwnProperties, Search, Simulation, Work};
+use quorate_specification::is_local;
+
+/// The cheap named models that find the most violations of these rules.
+const MODELS: [&str; 5] = ["small", "pair", "pre-vote-4", "shipped-small", "learners"];
+
+/// The limit of each search. No model reaches it with the unchanged core.
+const MAX_STATES: u64 = 100_000;
+
+/// What short checks have shown about Raft's own rules, such as "a committed entry is on a majority
+/// of the disks". A safe variant may break them, so this is no part of the verdict.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct OwnRules {
+    /// The check that has found a violation of such a rule, if there is one. A real run takes
+    /// precedence over a step from a generated state, which need not be reachable.
+    pub broken: Option<Record>,
+    /// The number of checks that were due.
+    pub checks: usize,
+    /// The number of checks that have run to their end.
+    pub ended: usize,
+    /// The reason of the first check that has ended without a verdict, such as an unknown message.
+    pub undecided: Option<String>,
+}
+
+/// Returns the inductive checks.
+pub(crate) fn in_steps() -> Vec<Check> {
+    vec![
+        Check::induction("inductive", Induction { servers: 3, states: 500 }),
+        // Only an even number of servers tells half of them from a majority.
+        Check::induction("inductive-4", Induction { servers: 4, states: 500 }),
+    ]
+}
+
+/// Returns the checks whose violations are real runs.
+pub(crate) fn in_runs() -> Vec<Check> {
+    let mut checks = Vec::new();
+    for model in MODELS {
+        let search = Search { state_limit: Some(MAX_STATES), ..Search::named(model) };
+        checks.push(Check::search(model, search));
+    }
+    for servers in [3, 5] {
+        let simulation = Simulation::new(servers, 1, 50_000).with_rare_inputs();
+        checks.push(Check::simulation(&format!("rare-inputs-{servers}"), simulation));
+    }
+    checks.into_iter().map(|check| check.with(OwnProperties::None)).collect()
+}
+
+/// Returns whether one of these checks has found a run that violates more than Raft's own rules.
+/// The edit has not passed then.
+pub(crate) fn shows_harm(record: &Record) -> bool {
+    let is_run = !matches!(record.check.work, Work::Induction(_));
+    let finding = record.outcome.ending.finding();
+    is_run && finding.is_some_and(|finding| !is_local(finding.violation.property))
+}
+
+impl OwnRules {
+    /// Adds a check that [shows no harm](shows_harm).
+    pub(crate) fn note(&mut self, record: Record) {
+        match &record.outcome.ending {
+            Ending::Stopped(_) | Ending::NotRun(_) => return,
+            Ending::Violated(_) => self.broken = Some(record),
+            Ending::Undecided(why) => {
+                self.undecided.get_or_insert_with(|| why.clone());
+            }
+            // A changed count or a missed goal is to be expected after an edit.
+            Ending::CountChanged(..) | Ending::Vacuous(_) => {}
+            Ending::Exhausted | Ending::Safe | Ending::Simulated | Ending::Kept => {}
+        }
+        self.ended += 1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Check, Ending, OwnRules, Record, Search, shows_harm};
+    use crate::Duty;
+    use crate::checks::Outcome;
+    use crate::testing::outcome_of;
+    use quorate_models::StopReason;
+
+    /// Returns a search for one property, in which a disk is lost.
+    fn wiped(property: &'static str) -> Record {
+        let search = Search::named("small").adapted(|bounds| {
+            bounds.elections = 2;
+            bounds.wipes = 1;
+        });
+        let check = Check::search(property, Search { property: Some(property), ..search });
+        Record { outcome: outcome_of(&check), check, duty: Duty::Optional }
+    }
+
+    fn ended(ending: Ending) -> Record {
+        let check = Check::search("small", Search::named("small"));
+        Record { check, duty: Duty::Optional, outcome: Outcome::new(ending, 0) }
+    }
+
+    #[test]
+    fn harm_to_a_client_is_no_mere_remark() {
+        assert!(shows_harm(&wiped("ElectionSafety")));
+        assert!(!shows_harm(&ended(Ending::Exhausted)));
+    }
+
+    #[test]
+    fn a_broken_rule_outlasts_checks_that_find_nothing() {
+        let broken = wiped("CommittedDurable");
+        assert!(!shows_harm(&broken));
+
+        let mut rules = OwnRules::default();
+        rules.note(broken);
+        rules.note(ended(Ending::Exhausted));
+        assert_eq!(rules.broken.as_ref().map(Record::name), Some("CommittedDurable"));
+    }
+
+    #[test]
+    fn a_stopped_check_has_not_ended_and_an_undecided_one_gives_its_reason() {
+        let mut rules = OwnRules::default();
+        rules.note(ended(Ending::Stopped(StopReason::States(1))));
+        rules.note(ended(Ending::Undecided("first".into())));
+        rules.note(ended(Ending::Undecided("second".into())));
+        assert_eq!((rules.ended, rules.undecided.as_deref()), (2, Some("first")));
+    }
+}

@@ -1,0 +1,350 @@
+//! The order of the gate's checks, and the record of those that have run.
+//!
+//! The gate works in rounds, so that a bug costs about as much time as the cheapest check that
+//! shows it. Each round searches the generated models up to some size, then simulates, and then
+//! searches the named models up to that size. A search that outgrows its round is repeated in a
+//! later one.
+//!
+//! Each *promised* model that the rounds have left open is then searched to its end. These are
+//! `small-cluster`, and each feature and each pair on three servers. **No estimate decides what
+//! that promise covers, and no clock decides the order of the checks.**
+
+use crate::checks::{Check, Ending, NotRun, Outcome, Simulation, Work};
+use crate::models::{self, Model, Origin};
+use crate::{Duty, Gate, Record};
+use quorate_models::StopReason;
+
+/// The estimated size of the largest models of the first round, in states.
+const FIRST_SIZE: u64 = 1_000;
+
+/// The factor by which each round raises that size.
+const GROWTH: u64 = 2;
+
+/// The factor by which a search may exceed the size of its round. Estimates are rough, and the
+/// states of some models are cheap.
+const SLACK: u64 = 8;
+
+/// The sizes of the simulated clusters.
+const SIMULATED_SERVERS: [u8; 3] = [3, 4, 5];
+
+/// The least number of actions in a simulation. A shorter one may never depose a leader.
+const MIN_ACTIONS: u64 = 100_000;
+
+/// The simulation that runs before all other checks, because it finds most crude bugs at once.
+const FIRST_SIMULATION: Simulation = Simulation::new(3, 0, 50_000).end_to_end();
+
+/// How much the gate tries.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Extent {
+    pub(crate) rounds: u32,
+    /// Whether the promised models follow the rounds.
+    pub(crate) exhausts: bool,
+    /// Whether further rounds use up the budget.
+    pub(crate) searches_longer: bool,
+}
+
+/// A part of the gate's work. The variants are in the order in which they run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Phase {
+    /// A short simulation.
+    FirstSimulation,
+    /// Inductive checks of [Raft's own rules](crate::OwnRules).
+    OwnRulesInSteps,
+    /// The round with this number, from 1.
+    Round(u32),
+    /// The searches of the promised models that the rounds have left open.
+    Promised,
+    /// Short searches and simulations of Raft's own rules, after a pass.
+    OwnRulesInRuns,
+    /// A round of a gate that [searches longer](Gate::longer).
+    FurtherRound(u32),
+}
+
+/// A check that is due.
+#[derive(Clone, Debug)]
+pub(crate) struct Task {
+    pub(crate) check: Check,
+    /// An estimate of its work, in states of average cost.
+    pub(crate) cost: u64,
+    /// The index of its model in the plan, unless it runs only once.
+    pub(crate) model: Option<usize>,
+}
+
+/// The checks of the gate, with their results so far.
+#[derive(Clone)]
+pub(crate) struct Plan {
+    extent: Extent,
+    models: Vec<Model>,
+    /// The last search of each model, and then the other checks that have run.
+    records: Vec<Record>,
+}
+
+impl Plan {
+    pub(crate) fn new(extent: Extent) -> Plan {
+        let mut models = Vec::new();
+        if extent.exhausts {
+            // This search takes longest, so it begins first, and the pairs run beside it.
+            models.push(models::small_cluster());
+        }
+        models.extend(models::generated());
+        models.extend(models::named());
+        Plan::of(models, extent)
+    }
+
+    pub(crate) fn of(models: Vec<Model>, extent: Extent) -> Plan {
+        let record = |model: &Model| {
+            let is_promised = extent.exhausts && model.is_promised;
+            let duty = if is_promised { Duty::Promised } else { Duty::Optional };
+            Record::new(model.check.clone(), duty)
+        };
+        Plan { extent, records: models.iter().map(record).collect(), models }
+    }
+
+    /// Returns the phases in their order.
+    pub(crate) fn phases(&self) -> Vec<Phase> {
+        let Extent { rounds, exhausts, searches_longer } = self.extent;
+        let mut phases = vec![Phase::FirstSimulation, Phase::OwnRulesInSteps];
+        phases.extend((1..=rounds).map(Phase::Round));
+        if exhausts {
+            phases.push(Phase::Promised);
+        }
+        phases.push(Phase::OwnRulesInRuns);
+        if searches_longer {
+            phases.extend((rounds + 1..=Gate::MAX_ROUNDS).map(Phase::FurtherRound));
+        }
+        phases
+    }
+
+    /// Returns the checks of a phase, in their order. Those of Raft's own rules are not part of the
+    /// plan.
+    pub(crate) fn tasks_of(&self, phase: Phase) -> Vec<Task> {
+        match phase {
+            Phase::FirstSimulation => vec![simulation_task(FIRST_SIMULATION)],
+            Phase::Round(round) | Phase::FurtherRound(round) => self.tasks_of_round(round),
+            Phase::Promised => self.promised_tasks(),
+            Phase::OwnRulesInSteps | Phase::OwnRulesInRuns => Vec::new(),
+        }
+    }
+
+    fn tasks_of_round(&self, round: u32) -> Vec<Task> {
+        let size = FIRST_SIZE.saturating_mul(GROWTH.saturating_pow(round - 1));
+
+        let mut generated = Vec::new();
+        let mut named = Vec::new();
+        for (index, model) in self.models.iter().enumerate() {
+            if self.open_size(index).is_none_or(|open| open > size) {
+                continue;
+            }
+            let task = self.search_task(index, Some(size.saturating_mul(SLACK)));
+            match model.origin {
+                Origin::Generated => generated.push(task),
+                Origin::Named => named.push(task),
+                Origin::SmallCluster => {}
+            }
+        }
+
+        // A state costs about as much as one action in each simulation. So the simulations get a
+        // third of the round's time.
+        let actions = MIN_ACTIONS.max((cost_of(&generated) + cost_of(&named)) / 2);
+        // Episodes with rare inputs cost more, and aim at fewer kinds of bugs.
+        let rare_actions = (actions / 4).max(MIN_ACTIONS / 2);
+        let simulation =
+            |servers, actions| Simulation::new(servers, round.into(), actions).end_to_end();
+
+        let mut tasks = generated;
+        for servers in SIMULATED_SERVERS {
+            tasks.push(simulation_task(simulation(servers, actions)));
+        }
+        for servers in SIMULATED_SERVERS {
+            tasks.push(simulation_task(simulation(servers, rare_actions).with_rare_inputs()));
+        }
+        tasks.extend(named);
+        tasks
+    }
+
+    /// Returns the searches of the promised models that are still open. They have no limit of
+    /// states, so only time or memory can stop one.
+    fn promised_tasks(&self) -> Vec<Task> {
+        let is_due = |index: &usize| {
+            self.records[*index].duty == Duty::Promised && self.open_size(*index).is_some()
+        };
+        (0..self.models.len()).filter(is_due).map(|index| self.search_task(index, None)).collect()
+    }
+
+    /// Returns the estimated size of a model, if another search of it can add anything.
+    fn open_size(&self, index: usize) -> Option<u64> {
+        match self.records[index].outcome.ending {
+            Ending::NotRun(_) => Some(self.models[index].size),
+            Ending::Stopped(StopReason::States(limit)) => Some(limit),
+            _ => None,
+        }
+    }
+
+    fn search_task(&self, index: usize, state_limit: Option<u64>) -> Task {
+        let mut check = self.models[index].check.clone();
+        if let Work::Search(search) = &mut check.work {
+            search.state_limit = state_limit;
+        }
+        Task { check, cost: self.open_size(index).unwrap_or(0), model: Some(index) }
+    }
+
+    /// Estimates the work of these phases, if each search ends at its first try.
+    pub(crate) fn cost_of(&self, phases: &[Phase]) -> u64 {
+        let mut plan = self.clone();
+        let mut cost = 0;
+        for phase in phases {
+            let tasks = plan.tasks_of(*phase);
+            cost += cost_of(&tasks);
+            for index in tasks.iter().filter_map(|task| task.model) {
+                plan.records[index].outcome.ending = Ending::Exhausted;
+            }
+        }
+        cost
+    }
+
+    /// Records the outcome of a task. A promised model keeps its duty.
+    pub(crate) fn record(&mut self, task: &Task, duty: Duty, outcome: Outcome) -> &Record {
+        let record = Record { check: task.check.clone(), duty, outcome };
+        let Some(index) = task.model else { return self.records.push_mut(record) };
+
+        let last = &mut self.records[index];
+        let duty = if last.duty == Duty::Promised { Duty::Promised } else { duty };
+        *last = Record { duty, ..record };
+        last
+    }
+
+    /// Gives the reason why the remaining models are not searched.
+    pub(crate) fn give_up(&mut self, why: NotRun) {
+        for record in &mut self.records {
+            if let Ending::NotRun(reason) = &mut record.outcome.ending {
+                *reason = why;
+            }
+        }
+    }
+
+    pub(crate) fn records(&self) -> &[Record] {
+        &self.records
+    }
+
+    pub(crate) fn into_records(self) -> Vec<Record> {
+        self.records
+    }
+}
+
+fn cost_of(tasks: &[Task]) -> u64 {
+    tasks.iter().map(|task| task.cost).sum()
+}
+
+fn simulation_task(simulation: Simulation) -> Task {
+    let Simulation { servers, seed, actions, has_rare_inputs, .. } = simulation;
+    let kind = if has_rare_inputs { "rare-inputs" } else { "simulation" };
+    let check = Check::simulation(&format!("{kind}-{servers}/seed-{seed}"), simulation);
+    Task { check, cost: actions, model: None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Extent, FIRST_SIZE, Phase, Plan, Task};
+    use crate::Duty;
+    use crate::checks::{Ending, Outcome};
+    use crate::models::{Model, Origin};
+    use crate::testing::model;
+    use quorate_models::StopReason;
+    use std::collections::BTreeSet;
+
+    const WHOLE: Extent = Extent { rounds: 7, exhausts: true, searches_longer: false };
+    const ONLY_ROUNDS: Extent = Extent { exhausts: false, ..WHOLE };
+
+    fn names(plan: &Plan, phase: Phase) -> Vec<String> {
+        plan.tasks_of(phase).into_iter().map(|task| task.check.name).collect()
+    }
+
+    #[test]
+    fn the_promise_is_small_cluster_and_each_feature_and_pair_on_three_servers() {
+        let mut expected = BTreeSet::from(["small-cluster".to_owned()]);
+        let rows = [
+            &["change", "two-changes", "joint", "learner"][..],
+            &["command"],
+            &["read", "waiting-reads"],
+            &["crash"],
+            &["split-vote", "third-election", "restarts"],
+            &["third-term"],
+            &["pre-vote"],
+            &["transfer"],
+            &["snapshot", "any-snapshot"],
+            &["pipelining"],
+            &["heartbeat"],
+        ];
+        for (index, row) in rows.iter().enumerate() {
+            for first in *row {
+                let cluster = if *first == "learner" { "2of3" } else { "3of3" };
+                expected.insert(format!("{cluster}/{first}"));
+                let later = rows[index + 1..].concat();
+                expected.extend(later.iter().map(|second| format!("{cluster}/{first}+{second}")));
+            }
+        }
+
+        let plan = Plan::new(WHOLE);
+        assert_eq!(BTreeSet::from_iter(names(&plan, Phase::Promised)), expected);
+        let has_limit = |task: &Task| task.check.as_search().unwrap().state_limit.is_some();
+        assert!(!plan.tasks_of(Phase::Promised).iter().any(has_limit));
+        assert_eq!(names(&Plan::new(ONLY_ROUNDS), Phase::Promised), [""; 0]);
+    }
+
+    #[test]
+    fn a_leader_refuses_a_read_within_seven_rounds() {
+        let requires_it = |task: &Task| {
+            let search = task.check.as_search();
+            search
+                .is_some_and(|search| search.model_check().required_goals().contains(&"read_busy"))
+        };
+        assert!(Plan::new(WHOLE).tasks_of(Phase::Round(7)).iter().any(requires_it));
+    }
+
+    #[test]
+    fn the_promise_changes_no_round() {
+        for round in [1, 7, 40].map(Phase::Round) {
+            assert_eq!(names(&Plan::new(WHOLE), round), names(&Plan::new(ONLY_ROUNDS), round));
+        }
+    }
+
+    #[test]
+    fn a_round_has_generated_models_then_simulations_and_then_named_models() {
+        let named = Model { origin: Origin::Named, ..model("2of2/read") };
+        let large = Model { size: FIRST_SIZE + 1, ..model("2of2/crash") };
+        let plan = Plan::of(vec![named, model("2of2/command"), large], WHOLE);
+        let models = |round| {
+            Vec::from_iter(plan.tasks_of(Phase::Round(round)).iter().map(|task| task.model))
+        };
+        assert_eq!(models(1), [Some(1), None, None, None, None, None, None, Some(0)]);
+        assert_eq!(models(2), [Some(1), Some(2), None, None, None, None, None, None, Some(0)]);
+    }
+
+    #[test]
+    fn only_a_search_that_has_outgrown_its_round_is_repeated() {
+        let models = ["3of3/split-vote", "3of3/snapshot", "3of3/heartbeat"].map(model);
+        let mut plan = Plan::of(models.into(), WHOLE);
+        let endings = [
+            Ending::Exhausted,
+            Ending::Stopped(StopReason::Memory(1)),
+            Ending::Stopped(StopReason::States(16 * FIRST_SIZE)),
+        ];
+        for (task, ending) in plan.tasks_of(Phase::Round(3)).iter().zip(endings) {
+            let record = plan.record(task, Duty::Tried, Outcome::new(ending, 0));
+            assert_eq!(record.duty, Duty::Promised);
+        }
+
+        assert!(plan.tasks_of(Phase::Round(4)).iter().all(|task| task.model.is_none()));
+        assert_eq!(names(&plan, Phase::Round(5))[0], "3of3/heartbeat");
+        assert_eq!(names(&plan, Phase::Promised), ["3of3/heartbeat"]);
+    }
+
+    #[test]
+    fn the_estimate_counts_each_model_once() {
+        let model = model("3of3/split-vote");
+        let size = model.size;
+        let phases = Plan::new(WHOLE).phases();
+        let without = Plan::of(Vec::new(), WHOLE).cost_of(&phases);
+        assert_eq!(Plan::of(vec![model], WHOLE).cost_of(&phases), without + size);
+    }
+}
