@@ -207,7 +207,7 @@ fn beginning(lanes: &mut [Lane], place: &Path) -> Result<(Setup, Vec<Replica>), 
     let count = |servers| u8::try_from(servers).unwrap_or(u8::MAX);
     let (servers, voters) = (count(lanes.len()), count(founders.len()));
     let parameters = first.parameters;
-    let setup = Setup { servers, voters, network: NetworkKind::Faulty, parameters };
+    let setup = Setup { voters, ..Setup::new(servers, NetworkKind::Faulty, parameters) };
     if setup.configuration() != first.state.first_configuration || !setup.ids().all(is_recorded) {
         let why = format!("the ids of the servers are not 1 to {servers}");
         return Err(Unreadable { path: place.to_owned(), why, is_missing: false });

@@ -10,6 +10,8 @@ pub struct Setup {
     pub servers: u8,
     /// The number of servers that vote initially: the ones with the smallest ids.
     pub voters: u8,
+    /// The number of servers that are learners initially: the ones after the voters.
+    pub learners: u8,
     /// The behaviour of the network.
     pub network: NetworkKind,
     /// The limits of the servers.
@@ -19,7 +21,7 @@ pub struct Setup {
 impl Setup {
     /// Returns the setup of a cluster in which all servers vote initially.
     pub const fn new(servers: u8, network: NetworkKind, parameters: Parameters) -> Setup {
-        Setup { servers, voters: servers, network, parameters }
+        Setup { servers, voters: servers, learners: 0, network, parameters }
     }
 
     /// Returns the ids of the servers in order.
@@ -33,6 +35,8 @@ impl Setup {
     /// If the number of voters is not 1 to 7.
     pub fn configuration(&self) -> Configuration {
         let voters: ServerSet = self.ids().take(usize::from(self.voters)).collect();
-        Configuration::new(voters).expect("a setup has 1 to 7 voters")
+        let learners = self.ids().skip(usize::from(self.voters)).take(usize::from(self.learners));
+        Configuration::try_from((voters, ServerSet::EMPTY, learners.collect()))
+            .expect("a setup has 1 to 7 voters")
     }
 }

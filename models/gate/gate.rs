@@ -4,7 +4,7 @@ use crate::checks::Budget;
 use crate::plan::{Extent, Plan};
 use crate::run::Run;
 use crate::schedule::Schedule;
-use crate::{Event, Judgement, Record};
+use crate::{Event, Judgement, LeftOut, Record};
 use quorate_models::Stopper;
 use quorate_specification::custom::Properties;
 use std::thread;
@@ -39,6 +39,7 @@ use std::time::Duration;
 #[derive(Clone, Debug)]
 pub struct Gate {
     extent: Extent,
+    left_out: LeftOut,
     properties: Properties,
     budget: Duration,
     threads: usize,
@@ -49,6 +50,7 @@ impl Default for Gate {
     fn default() -> Gate {
         Gate {
             extent: Extent { rounds: Gate::ROUNDS, exhausts: true, searches_longer: false },
+            left_out: LeftOut::default(),
             properties: Properties::default(),
             budget: Duration::MAX,
             threads: thread::available_parallelism().map_or(1, usize::from),
@@ -77,6 +79,11 @@ impl Gate {
     pub fn exhaust(mut self, exhausts: bool) -> Gate {
         self.extent.exhausts = exhausts;
         self
+    }
+
+    /// Names the features and assumptions that a variant gives up on purpose. Each weakens a pass.
+    pub fn leave_out(self, left_out: LeftOut) -> Gate {
+        Gate { left_out, ..self }
     }
 
     /// Sets whether further rounds follow until the [budget](Self::budget) ends. They can find a
@@ -112,19 +119,19 @@ impl Gate {
     /// Returns a record for each model that the gate knows, before any has run.
     #[doc(hidden)]
     pub fn models(&self) -> Vec<Record> {
-        Plan::new(self.extent).into_records()
+        Plan::new(self.extent, &self.left_out).into_records()
     }
 
     /// Runs the checks until one finds a violation. Calls `observer` on this thread with each
     /// event.
     pub fn run(self, observer: &mut dyn FnMut(Event<'_>)) -> Judgement {
-        let plan = Plan::new(self.extent);
+        let plan = Plan::new(self.extent, &self.left_out);
         self.run_plan(plan, observer)
     }
 
     pub(crate) fn run_plan(self, plan: Plan, observer: &mut dyn FnMut(Event<'_>)) -> Judgement {
         let budget = &Budget::begin(self.budget, self.stopper);
         let schedule = Schedule { threads: self.threads, properties: &self.properties, budget };
-        Run::new(plan, schedule, observer).judge()
+        Run::new(plan, &self.left_out, schedule, observer).judge()
     }
 }

@@ -3,9 +3,13 @@
 //! **The gate passes only if each check has done its [`Duty`], and each property was tested.**
 
 use crate::checks::{Ending, Finding, NotRun};
-use crate::{Duty, OwnRules, Record, services};
+use crate::liveness::REQUESTS_KEPT;
+use crate::models::SMALL_CLUSTER;
+use crate::{Duty, LeftOut, OwnRules, Record};
 use quorate_models::StopReason;
+use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::Properties;
+use quorate_specification::recovery::RECOVERABILITY;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -21,17 +25,59 @@ pub struct Judgement {
     pub own_rules: OwnRules,
     /// The properties of your own, which list those that went [unchecked](Properties::unchecked).
     pub properties: Properties,
-    /// The number of rounds that a gate without [`exhaust`](crate::Gate::exhaust) would have
-    /// finished.
-    pub finished_rounds: u32,
+    /// A weaker gate that excuses an incomplete verdict, or the violation of liveness, if the gate
+    /// knows one.
+    pub weaker: Option<WeakerGate>,
     /// The duration of the gate.
     pub elapsed: Duration,
 }
 
 impl Judgement {
+    /// Returns whether the violation is one of liveness: a cluster is stuck, or a request is never
+    /// answered.
+    pub fn is_stuck(&self) -> bool {
+        matches!(self.verdict, GateVerdict::Violated(RECOVERABILITY | CONVERGENCE | REQUESTS_KEPT))
+    }
+
     /// Returns the check that has found a violation, and that violation.
     pub fn violation(&self) -> Option<(&Record, &Finding)> {
         violation_in(&self.records)
+    }
+}
+
+/// The settings of a gate that demands less.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct WeakerGate {
+    /// All that it leaves out.
+    pub left_out: LeftOut,
+    /// Its number of rounds, if it must also do without [`exhaust`](crate::Gate::exhaust).
+    pub only_rounds: Option<u32>,
+}
+
+impl WeakerGate {
+    /// Returns a gate that these records would have passed, after so many rounds have finished.
+    pub(crate) fn passing(
+        records: &[Record],
+        left_out: &LeftOut,
+        finished_rounds: u32,
+        halt: Option<NotRun>,
+    ) -> Option<WeakerGate> {
+        let left_out = left_out.excusing(records);
+        let mut open = records.iter().filter(|record| !left_out.excuses(record)).peekable();
+        if open.peek().is_none() && halt.is_none() {
+            return Some(WeakerGate { left_out, only_rounds: None });
+        }
+
+        // Fewer rounds still demand liveness, and the features of each model that fits into them.
+        let stays_open = |record: &Record| {
+            let is_vacuous = matches!(record.outcome.ending, Ending::Vacuous(_));
+            record.is_liveness || (is_vacuous && record.name() != SMALL_CLUSTER)
+        };
+        if finished_rounds == 0 || open.any(stays_open) {
+            return None;
+        }
+        Some(WeakerGate { left_out, only_rounds: Some(finished_rounds) })
     }
 }
 
@@ -42,8 +88,6 @@ pub enum GateVerdict {
     Passed,
     /// A run violates this property.
     Violated(&'static str),
-    /// The core serves no client. Each text completes the sentence "No run has ...".
-    Unserved(Vec<&'static str>),
     /// No violation was found, but the gate has not checked all that it should, for these reasons.
     Incomplete(BTreeSet<Gap>),
 }
@@ -74,10 +118,6 @@ pub(crate) fn decide(
 ) -> GateVerdict {
     if let Some((_, finding)) = violation_in(records) {
         return GateVerdict::Violated(finding.violation.property);
-    }
-
-    if halt == Some(NotRun::Violation) {
-        return GateVerdict::Unserved(services::missing(records));
     }
 
     let mut gaps = BTreeSet::from_iter(halt.map(gap_of_halt));
@@ -118,7 +158,9 @@ pub(crate) fn gap_of(duty: Duty, ending: &Ending, halt: Option<NotRun>) -> Optio
         (Ending::Stopped(Interrupted), _) => Some(Gap::Interrupt),
 
         (Ending::Stopped(Process(_) | Panicked), _) => Some(Gap::Undecided),
-        (Ending::Undecided(_) | Ending::CountChanged(..), _) => Some(Gap::Undecided),
+        (Ending::Undecided(_) | Ending::UnknownParts(_) | Ending::CountChanged(..), _) => {
+            Some(Gap::Undecided)
+        }
     }
 }
 
@@ -132,13 +174,17 @@ const fn gap_of_halt(why: NotRun) -> Gap {
 
 #[cfg(test)]
 mod tests {
-    use super::{Duty, Ending, Gap, GateVerdict, NotRun, Properties, Record, StopReason, decide};
+    use super::{
+        Duty, Ending, Gap, GateVerdict, LeftOut, NotRun, Properties, Record, StopReason,
+        WeakerGate, decide,
+    };
     use crate::checks::{Absence, Outcome};
     use crate::testing::{model, outcome_of, wiped};
+    use quorate_models::CheckError;
     use std::time::Duration;
 
     fn record(duty: Duty, ending: Ending) -> Record {
-        Record { check: model("2of2/read").check, duty, outcome: Outcome::new(ending, 0) }
+        Record::new(model("2of2/read").check, duty, Outcome::new(ending, 0))
     }
 
     fn verdict(gaps: &[Gap]) -> GateVerdict {
@@ -160,13 +206,13 @@ mod tests {
             (Ending::Simulated, [None; 3]),
             (Ending::Kept, [None; 3]),
             (Ending::Vacuous(Absence::Events(vec!["read"])), [Some(Vacuous), None, None]),
-            (Ending::Vacuous(Absence::Story("a", "b".into())), [Some(Vacuous), None, None]),
             (stopped(StopReason::States(1)), [Some(Undecided), None, None]),
             (stopped(StopReason::Time(Duration::ZERO)), [Some(Time), Some(Time), None]),
             (stopped(StopReason::Memory(1)), [Some(Memory), Some(Memory), None]),
             (stopped(StopReason::Interrupted), [Some(Interrupt); 3]),
             (stopped(StopReason::Panicked), [Some(Undecided); 3]),
-            (Ending::Undecided("why".into()), [Some(Undecided); 3]),
+            (Ending::Undecided(CheckError::NoStorage), [Some(Undecided); 3]),
+            (Ending::UnknownParts(Vec::new()), [Some(Undecided); 3]),
             (Ending::NotRun(NotRun::Budget), [Some(Time), Some(Time), None]),
             (Ending::NotRun(NotRun::Interrupted), [Some(Interrupt), Some(Interrupt), None]),
             (Ending::NotRun(NotRun::LaterRound), [Some(Undecided), Some(Undecided), None]),
@@ -199,6 +245,32 @@ mod tests {
         assert_eq!(decide(&[], None, &properties), verdict(&[Gap::Unchecked]));
         let both = verdict(&[Gap::Time, Gap::Unchecked]);
         assert_eq!(decide(&[], Some(NotRun::Budget), &properties), both);
+    }
+
+    #[test]
+    fn a_weaker_gate_is_offered_only_if_it_would_pass() {
+        let promised = |ending| Record { features: vec!["read"], ..record(Duty::Promised, ending) };
+        let missing = |name| promised(Ending::Vacuous(Absence::Events(vec![name])));
+        let too_large = promised(Ending::Stopped(StopReason::Memory(1)));
+        let weaker = |record: &Record, rounds, halt| {
+            let weaker = WeakerGate::passing(
+                std::slice::from_ref(record),
+                &LeftOut::default(),
+                rounds,
+                halt,
+            )?;
+            Some((weaker.left_out.to_string(), weaker.only_rounds))
+        };
+
+        assert_eq!(weaker(&missing("read"), 7, None), Some(("read".into(), None)));
+        assert_eq!(
+            weaker(&missing("read"), 3, Some(NotRun::Budget)),
+            Some(("read".into(), Some(3)))
+        );
+        assert_eq!(weaker(&too_large, 7, None), Some((String::new(), Some(7))));
+        assert_eq!(weaker(&too_large, 0, None), None);
+        assert_eq!(weaker(&missing("noop_committed"), 7, None), None);
+        assert_eq!(weaker(&Record { is_liveness: true, ..too_large }, 7, None), None);
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! The gate: judges whether an edit of the protocol core can harm a client.
+//! The gate: judges whether an edit of the protocol core can harm a client, or leave a cluster
+//! stuck.
 //!
 //! An optimisation usually fails only together with one or two other features of Raft, and its
 //! author does not know which. A model with all features is too large to search. So the gate
@@ -8,7 +9,7 @@
 //! prints nothing. The gate can refute an edit, but its bounds are small, so a pass is no proof.
 //!
 //! # Reading order
-//! `features` and `models` (what the gate tries), `checks` (one search, simulation or inductive
+//! `features`, `models` and `liveness` (what the gate tries), `left_out`, `checks` (one search, simulation or inductive
 //! check), `plan` (their order), `schedule` (the threads), `own_rules`, `judgement` (the rule for
 //! the verdict), then `run`.
 
@@ -18,20 +19,22 @@ mod events;
 mod features;
 mod gate;
 mod judgement;
+mod left_out;
+mod liveness;
 mod models;
 mod own_rules;
 mod plan;
 mod record;
 mod run;
 mod schedule;
-mod services;
 #[cfg(test)]
 mod testing;
 
 pub use checks::{Absence, Activity, Ending, Finding, NotRun, Outcome};
 pub use events::{Event, GateProgress};
 pub use gate::Gate;
-pub use judgement::{Gap, GateVerdict, Judgement};
+pub use judgement::{Gap, GateVerdict, Judgement, WeakerGate};
+pub use left_out::LeftOut;
 pub use own_rules::OwnRules;
 pub use plan::Phase;
 pub use record::{Duty, Record};

@@ -14,7 +14,7 @@ const SERVERS: RangeInclusive<u8> = 2..=4;
 
 /// The bounds without any feature. A leader commits its no-op and is replaced, while the network
 /// loses, repeats and reorders messages.
-const BASE: Bounds = Bounds {
+pub(crate) const BASE: Bounds = Bounds {
     network: NetworkKind::Facts,
     max_term: 2,
     max_log: 2,
@@ -24,7 +24,7 @@ const BASE: Bounds = Bounds {
 };
 
 /// The feature that each triple has. A write gives the other two features something to lose.
-const IN_EACH_TRIPLE: &str = "command";
+pub(crate) const IN_EACH_TRIPLE: &str = "command";
 
 /// The size of the clusters with triples: the smallest in which a majority can leave a server out.
 const SERVERS_OF_TRIPLES: u8 = 3;
@@ -39,6 +39,9 @@ const SERVERS_OF_PROMISE: u8 = 3;
 /// recorded count is twice that, because it includes the refinement.
 const SIZE_OF_SINGLE: u64 = 57_342;
 
+/// The model of the small cluster.
+pub(crate) const SMALL_CLUSTER: &str = "small-cluster";
+
 /// The estimated size of `small-cluster`, whose product search counts no states.
 const SIZE_OF_SMALL_CLUSTER: u64 = 15_000_000;
 
@@ -46,7 +49,7 @@ const SIZE_OF_SMALL_CLUSTER: u64 = 15_000_000;
 const BASE_GOALS: [&str; 2] = ["noop_committed", "leader_after_leader"];
 
 /// The named model whose bounds the command line of a generated model overrides.
-const OVERRIDDEN: &str = "elections";
+pub(crate) const OVERRIDDEN: &str = "elections";
 
 /// A model that the gate searches.
 #[derive(Clone, Debug)]
@@ -54,49 +57,71 @@ pub(crate) struct Model {
     /// Its search, without a limit of states.
     pub(crate) check: Check,
     pub(crate) origin: Origin,
+    /// The names of its features, as far as the gate promises anything about them.
+    pub(crate) features: Vec<&'static str>,
     /// An estimate of the work of its search, in states of average cost.
     pub(crate) size: u64,
     /// Whether the whole gate searches it to its end, whatever its size is.
     pub(crate) is_promised: bool,
 }
 
-/// Where a model comes from, which decides its position in a round.
+/// Where a model comes from, which decides when it is searched.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Origin {
     Generated,
     Named,
     /// It belongs to no round, because only the product search can finish it.
     SmallCluster,
+    /// It is checked for liveness, before the rounds.
+    BasicLiveness,
+    /// It is checked for liveness, between the rounds.
+    Liveness,
 }
 
 /// Returns the generated models, the smallest first.
 pub(crate) fn generated() -> Vec<Model> {
     let mut models = Vec::new();
-    let mut add = |features: &[&Feature], bounds: &Bounds, is_promised: bool| {
-        let is_possible = features.iter().all(|feature| feature.min_voters <= bounds.voters);
-        let is_cheap = bounds.servers == SERVERS_OF_TRIPLES
-            && estimated_size(features, bounds) <= MAX_SIZE_OF_TRIPLES;
-        if is_possible && (features.len() <= 2 || is_cheap) {
-            models.push(Model { is_promised, ..Model::of_features(features, bounds) });
-        }
-    };
     for servers in SERVERS {
         for features in combinations() {
-            let mut bounds = Bounds { servers, voters: servers, ..BASE };
-            features.iter().for_each(|feature| (feature.enable)(&mut bounds));
             let is_promised = servers == SERVERS_OF_PROMISE && features.len() <= 2;
-            add(&features, &bounds, is_promised);
-
-            // A membership change can add a voter only if there is a spare server.
-            let changes = features.iter().any(|feature| feature.family == Some(Family::Membership));
-            if changes && bounds.voters == servers {
-                bounds.voters -= 1;
-                add(&features, &bounds, false);
+            let usual = enabled(&features, servers, &BASE);
+            for bounds in clusters(&features, &usual) {
+                let is_cheap = servers == SERVERS_OF_TRIPLES
+                    && estimated_size(&features, &bounds) <= MAX_SIZE_OF_TRIPLES;
+                if features.len() <= 2 || is_cheap {
+                    let is_promised = is_promised && bounds == usual;
+                    models.push(Model { is_promised, ..Model::of_features(&features, &bounds) });
+                }
             }
         }
     }
     cold_sort(&mut models, |model| model.size);
     models
+}
+
+/// Returns some bounds with this many servers, and with these features.
+pub(crate) fn enabled(features: &[&Feature], servers: u8, base: &Bounds) -> Bounds {
+    let mut bounds = Bounds { servers, voters: servers, ..*base };
+    features.iter().for_each(|feature| (feature.enable)(&mut bounds));
+    bounds
+}
+
+/// Returns the [`enabled`] bounds of some features, and the same with a spare server if a membership
+/// change can add it. Leaves out those with too few voters for a feature.
+pub(crate) fn clusters(features: &[&Feature], usual: &Bounds) -> Vec<Bounds> {
+    let mut clusters = vec![*usual];
+    let changes = features.iter().any(|feature| feature.family == Some(Family::Membership));
+    if changes && usual.voters == usual.servers {
+        clusters.push(Bounds { voters: usual.voters - 1, ..*usual });
+    }
+    clusters.retain(|bounds| features.iter().all(|feature| feature.min_voters <= bounds.voters));
+    clusters
+}
+
+/// Returns a name like `3of4/change+read`.
+pub(crate) fn name_of(features: &[&Feature], bounds: &Bounds) -> String {
+    let names = Vec::from_iter(features.iter().map(|feature| feature.name)).join("+");
+    format!("{}of{}/{names}", bounds.voters, bounds.servers)
 }
 
 /// Returns the named models that an exact search can finish, the smallest first.
@@ -107,13 +132,13 @@ pub(crate) fn named() -> Vec<Model> {
     models
 }
 
-/// Returns the model of the small cluster. Its product search takes no properties of the user. It
-/// has no goals, and replays a story instead.
+/// Returns the model of the small cluster. Its product search takes no properties of the user.
 pub(crate) fn small_cluster() -> Model {
-    let search = Search { engine: Engine::Product, ..end_to_end("small-cluster") };
+    let search = Search { engine: Engine::Product, ..end_to_end(SMALL_CLUSTER) };
     Model {
-        check: Check::search("small-cluster", search).with(OwnProperties::None),
+        check: Check::search(SMALL_CLUSTER, search).with(OwnProperties::None),
         origin: Origin::SmallCluster,
+        features: vec!["command", "crash", "restarts", "pre-vote"],
         size: SIZE_OF_SMALL_CLUSTER,
         is_promised: true,
     }
@@ -126,7 +151,7 @@ fn end_to_end(model: &str) -> Search {
 
 /// Returns each feature alone, each pair of features that do not exclude each other, and each such
 /// pair with [`IN_EACH_TRIPLE`].
-fn combinations() -> Vec<Vec<&'static Feature>> {
+pub(crate) fn combinations() -> Vec<Vec<&'static Feature>> {
     let third = FEATURES.iter().find(|feature| feature.name == IN_EACH_TRIPLE).expect("a feature");
 
     let mut combinations = Vec::new();
@@ -147,9 +172,6 @@ fn combinations() -> Vec<Vec<&'static Feature>> {
 
 impl Model {
     fn of_features(features: &[&Feature], bounds: &Bounds) -> Model {
-        let Bounds { servers, voters, .. } = *bounds;
-        let names = Vec::from_iter(features.iter().map(|feature| feature.name)).join("+");
-
         let goals = BASE_GOALS.map(|name| Requirement { name, evidence: Evidence::Goal(name) });
         let mut required = goals.to_vec();
         for Feature { name, evidence, .. } in features {
@@ -158,8 +180,9 @@ impl Model {
 
         let search = Search { bounds: *bounds, required, ..end_to_end(OVERRIDDEN) };
         Model {
-            check: Check::search(&format!("{voters}of{servers}/{names}"), search),
+            check: Check::search(&name_of(features, bounds), search),
             origin: Origin::Generated,
+            features: features.iter().map(|feature| feature.name).collect(),
             size: estimated_size(features, bounds),
             is_promised: false,
         }
@@ -170,6 +193,7 @@ impl Model {
         Model {
             check: Check::search(model.name, end_to_end(model.name)),
             origin: Origin::Named,
+            features: Vec::new(),
             size: if model.name == "single" { SIZE_OF_SINGLE } else { recorded.unwrap_or(0) },
             is_promised: false,
         }
@@ -178,7 +202,7 @@ impl Model {
 
 /// Estimates the size of a generated model. Features multiply the work, and do so more in a
 /// larger cluster. The numbers are a rough fit to the times that `quorate gate -v` prints.
-fn estimated_size(features: &[&Feature], bounds: &Bounds) -> u64 {
+pub(crate) fn estimated_size(features: &[&Feature], bounds: &Bounds) -> u64 {
     let (without_features, exponent) = match (bounds.voters, bounds.servers) {
         (1, 2) => (9.0, 0.6),
         (_, 2) => (28.0, 0.55),

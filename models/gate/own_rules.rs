@@ -7,9 +7,11 @@
 //! The inductive checks need no long run to reach a rare situation, so they precede the rounds. The
 //! other checks follow a pass.
 
-use crate::Record;
 use crate::checks::{Check, Ending, Induction, OwnProperties, Search, Simulation, Work};
+use crate::left_out::CONVERGENCE;
+use crate::{LeftOut, Record};
 use quorate_specification::is_local;
+use quorate_specification::recovery::RECOVERABILITY;
 
 /// The cheap named models that find the most violations of these rules.
 const MODELS: [&str; 5] = ["small", "pair", "pre-vote-4", "shipped-small", "learners"];
@@ -58,10 +60,17 @@ pub(crate) fn in_runs() -> Vec<Check> {
 
 /// Returns whether one of these checks has found a run that violates more than Raft's own rules.
 /// The edit has not passed then.
-pub(crate) fn shows_harm(record: &Record) -> bool {
-    let is_run = !matches!(record.check.work, Work::Induction(_));
-    let finding = record.outcome.ending.finding();
-    is_run && finding.is_some_and(|finding| !is_local(finding.violation.property))
+pub(crate) fn shows_harm(record: &Record, left_out: &LeftOut) -> bool {
+    if matches!(record.check.work, Work::Induction(_)) {
+        return false;
+    }
+    match record.outcome.ending.finding().map(|finding| finding.violation.property) {
+        // These checks use all features, and demand progress with a minority down and without
+        // Pre-Vote. So the cause of a stuck run may be what the user has left out.
+        Some(RECOVERABILITY) => left_out.names().iter().all(|name| *name == CONVERGENCE),
+        Some(property) => !is_local(property),
+        None => false,
+    }
 }
 
 impl OwnRules {
@@ -70,8 +79,8 @@ impl OwnRules {
         match &record.outcome.ending {
             Ending::Stopped(_) | Ending::NotRun(_) => return,
             Ending::Violated(_) => self.broken = Some(record),
-            Ending::Undecided(why) => {
-                self.undecided.get_or_insert_with(|| why.clone());
+            ending @ (Ending::Undecided(_) | Ending::UnknownParts(_)) => {
+                self.undecided = self.undecided.take().or(ending.why_undecided());
             }
             // A changed count or a missed goal is to be expected after an edit.
             Ending::CountChanged(..) | Ending::Vacuous(_) => {}
@@ -83,7 +92,7 @@ impl OwnRules {
 
 #[cfg(test)]
 mod tests {
-    use super::{Check, Ending, OwnRules, Record, Search, shows_harm};
+    use super::{Check, Ending, LeftOut, OwnRules, Record, Search, shows_harm};
     use crate::Duty;
     use crate::checks::Outcome;
     use crate::testing::outcome_of;
@@ -96,24 +105,37 @@ mod tests {
             bounds.wipes = 1;
         });
         let check = Check::search(property, Search { property: Some(property), ..search });
-        Record { outcome: outcome_of(&check), check, duty: Duty::Optional }
+        let outcome = outcome_of(&check);
+        Record::new(check, Duty::Optional, outcome)
     }
 
     fn ended(ending: Ending) -> Record {
         let check = Check::search("small", Search::named("small"));
-        Record { check, duty: Duty::Optional, outcome: Outcome::new(ending, 0) }
+        Record::new(check, Duty::Optional, Outcome::new(ending, 0))
     }
 
     #[test]
     fn harm_to_a_client_is_no_mere_remark() {
-        assert!(shows_harm(&wiped("ElectionSafety")));
-        assert!(!shows_harm(&ended(Ending::Exhausted)));
+        assert!(shows_harm(&wiped("ElectionSafety"), &LeftOut::default()));
+        assert!(!shows_harm(&ended(Ending::Exhausted), &LeftOut::default()));
+    }
+
+    #[test]
+    fn a_stuck_cluster_is_no_mere_remark_unless_something_is_left_out() {
+        let mut stuck = wiped("CommittedDurable");
+        let Ending::Violated(finding) = &mut stuck.outcome.ending else { panic!("no violation") };
+        finding.violation.property = "Recoverability";
+
+        let without = |name| LeftOut::default().with(name).unwrap();
+        assert!(shows_harm(&stuck, &LeftOut::default()));
+        assert!(shows_harm(&stuck, &without("convergence")));
+        assert!(!shows_harm(&stuck, &without("minority-down")));
     }
 
     #[test]
     fn a_broken_rule_outlasts_checks_that_find_nothing() {
         let broken = wiped("CommittedDurable");
-        assert!(!shows_harm(&broken));
+        assert!(!shows_harm(&broken, &LeftOut::default()));
 
         let mut rules = OwnRules::default();
         rules.note(broken);
@@ -125,8 +147,8 @@ mod tests {
     fn a_stopped_check_has_not_ended_and_an_undecided_one_gives_its_reason() {
         let mut rules = OwnRules::default();
         rules.note(ended(Ending::Stopped(StopReason::States(1))));
-        rules.note(ended(Ending::Undecided("first".into())));
-        rules.note(ended(Ending::Undecided("second".into())));
+        rules.note(ended(Ending::UnknownParts(vec!["first".into()])));
+        rules.note(ended(Ending::UnknownParts(vec!["second".into()])));
         assert_eq!((rules.ended, rules.undecided.as_deref()), (2, Some("first")));
     }
 }

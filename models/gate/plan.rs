@@ -5,13 +5,16 @@
 //! searches the named models up to that size. A search that outgrows its round is repeated in a
 //! later one.
 //!
+//! The checks of [liveness] run in between: the two cheapest before the rounds, and the others after
+//! the second round, by which most unsafe edits are refuted.
+//!
 //! Each *promised* model that the rounds have left open is then searched to its end. These are
 //! `small-cluster`, and each feature and each pair on three servers. **No estimate decides what
 //! that promise covers, and no clock decides the order of the checks.**
 
-use crate::checks::{Check, Ending, NotRun, Outcome, Simulation, Work};
+use crate::checks::{Check, Ending, NotRun, Outcome, Simulation};
 use crate::models::{self, Model, Origin};
-use crate::{Duty, Gate, Record};
+use crate::{Duty, Gate, LeftOut, Record, liveness};
 use quorate_models::StopReason;
 
 /// The estimated size of the largest models of the first round, in states.
@@ -33,6 +36,9 @@ const MIN_ACTIONS: u64 = 100_000;
 /// The simulation that runs before all other checks, because it finds most crude bugs at once.
 const FIRST_SIMULATION: Simulation = Simulation::new(3, 0, 50_000).end_to_end();
 
+/// The number of rounds that precede most checks of liveness.
+const ROUNDS_BEFORE_LIVENESS: u32 = 2;
+
 /// How much the gate tries.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Extent {
@@ -48,10 +54,14 @@ pub(crate) struct Extent {
 pub enum Phase {
     /// A short simulation.
     FirstSimulation,
+    /// The checks of liveness without any feature.
+    BasicLiveness,
     /// Inductive checks of [Raft's own rules](crate::OwnRules).
     OwnRulesInSteps,
     /// The round with this number, from 1.
     Round(u32),
+    /// The other checks of liveness, which follow the second round.
+    Liveness,
     /// The searches of the promised models that the rounds have left open.
     Promised,
     /// Short searches and simulations of Raft's own rules, after a pass.
@@ -80,7 +90,7 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    pub(crate) fn new(extent: Extent) -> Plan {
+    pub(crate) fn new(extent: Extent, left_out: &LeftOut) -> Plan {
         let mut models = Vec::new();
         if extent.exhausts {
             // This search takes longest, so it begins first, and the pairs run beside it.
@@ -88,14 +98,20 @@ impl Plan {
         }
         models.extend(models::generated());
         models.extend(models::named());
+        for model in &mut models {
+            model.is_promised &= !left_out.includes_any(&model.features);
+        }
+        models.extend(liveness::models(left_out));
         Plan::of(models, extent)
     }
 
     pub(crate) fn of(models: Vec<Model>, extent: Extent) -> Plan {
         let record = |model: &Model| {
-            let is_promised = extent.exhausts && model.is_promised;
-            let duty = if is_promised { Duty::Promised } else { Duty::Optional };
-            Record::new(model.check.clone(), duty)
+            let mut record = Record::of(model, Duty::Optional);
+            if model.is_promised && (extent.exhausts || record.is_liveness) {
+                record.duty = Duty::Promised;
+            }
+            record
         };
         Plan { extent, records: models.iter().map(record).collect(), models }
     }
@@ -103,8 +119,11 @@ impl Plan {
     /// Returns the phases in their order.
     pub(crate) fn phases(&self) -> Vec<Phase> {
         let Extent { rounds, exhausts, searches_longer } = self.extent;
-        let mut phases = vec![Phase::FirstSimulation, Phase::OwnRulesInSteps];
-        phases.extend((1..=rounds).map(Phase::Round));
+        let mut phases = vec![Phase::FirstSimulation, Phase::BasicLiveness, Phase::OwnRulesInSteps];
+        let early_rounds = rounds.min(ROUNDS_BEFORE_LIVENESS);
+        phases.extend((1..=early_rounds).map(Phase::Round));
+        phases.push(Phase::Liveness);
+        phases.extend((early_rounds + 1..=rounds).map(Phase::Round));
         if exhausts {
             phases.push(Phase::Promised);
         }
@@ -121,7 +140,9 @@ impl Plan {
         match phase {
             Phase::FirstSimulation => vec![simulation_task(FIRST_SIMULATION)],
             Phase::Round(round) | Phase::FurtherRound(round) => self.tasks_of_round(round),
-            Phase::Promised => self.promised_tasks(),
+            Phase::BasicLiveness => self.promised_tasks(&[Origin::BasicLiveness]),
+            Phase::Liveness => self.promised_tasks(&[Origin::Liveness]),
+            Phase::Promised => self.promised_tasks(&[Origin::SmallCluster, Origin::Generated]),
             Phase::OwnRulesInSteps | Phase::OwnRulesInRuns => Vec::new(),
         }
     }
@@ -139,7 +160,7 @@ impl Plan {
             match model.origin {
                 Origin::Generated => generated.push(task),
                 Origin::Named => named.push(task),
-                Origin::SmallCluster => {}
+                Origin::SmallCluster | Origin::BasicLiveness | Origin::Liveness => {}
             }
         }
 
@@ -162,11 +183,13 @@ impl Plan {
         tasks
     }
 
-    /// Returns the searches of the promised models that are still open. They have no limit of
-    /// states, so only time or memory can stop one.
-    fn promised_tasks(&self) -> Vec<Task> {
+    /// Returns the searches of the promised models of some origins that are still open. They have no
+    /// limit of states, so only time or memory can stop one.
+    fn promised_tasks(&self, origins: &[Origin]) -> Vec<Task> {
         let is_due = |index: &usize| {
-            self.records[*index].duty == Duty::Promised && self.open_size(*index).is_some()
+            origins.contains(&self.models[*index].origin)
+                && self.records[*index].duty == Duty::Promised
+                && self.open_size(*index).is_some()
         };
         (0..self.models.len()).filter(is_due).map(|index| self.search_task(index, None)).collect()
     }
@@ -182,9 +205,7 @@ impl Plan {
 
     fn search_task(&self, index: usize, state_limit: Option<u64>) -> Task {
         let mut check = self.models[index].check.clone();
-        if let Work::Search(search) = &mut check.work {
-            search.state_limit = state_limit;
-        }
+        check.adapt_search(|search| search.state_limit = state_limit);
         Task { check, cost: self.open_size(index).unwrap_or(0), model: Some(index) }
     }
 
@@ -202,15 +223,21 @@ impl Plan {
         cost
     }
 
-    /// Records the outcome of a task. A promised model keeps its duty.
+    /// Records the outcome of a task.
     pub(crate) fn record(&mut self, task: &Task, duty: Duty, outcome: Outcome) -> &Record {
-        let record = Record { check: task.check.clone(), duty, outcome };
-        let Some(index) = task.model else { return self.records.push_mut(record) };
+        let Some(index) = task.model else {
+            return self.records.push_mut(Record::new(task.check.clone(), duty, outcome));
+        };
 
-        let last = &mut self.records[index];
-        let duty = if last.duty == Duty::Promised { Duty::Promised } else { duty };
-        *last = Record { duty, ..record };
-        last
+        // A weaker gate need not exhaust a promised model. But if it does, the features must happen.
+        let lacks_feature =
+            self.models[index].is_promised && matches!(outcome.ending, Ending::Vacuous(_));
+        let record = &mut self.records[index];
+        if record.duty != Duty::Promised {
+            record.duty = if lacks_feature { Duty::Promised } else { duty };
+        }
+        record.outcome = outcome;
+        record
     }
 
     /// Gives the reason why the remaining models are not searched.
@@ -245,10 +272,10 @@ fn simulation_task(simulation: Simulation) -> Task {
 #[cfg(test)]
 mod tests {
     use super::{Extent, FIRST_SIZE, Phase, Plan, Task};
-    use crate::Duty;
     use crate::checks::{Ending, Outcome};
     use crate::models::{Model, Origin};
     use crate::testing::model;
+    use crate::{Absence, Duty, LeftOut};
     use quorate_models::StopReason;
     use std::collections::BTreeSet;
 
@@ -284,11 +311,11 @@ mod tests {
             }
         }
 
-        let plan = Plan::new(WHOLE);
+        let plan = Plan::new(WHOLE, &LeftOut::default());
         assert_eq!(BTreeSet::from_iter(names(&plan, Phase::Promised)), expected);
         let has_limit = |task: &Task| task.check.as_search().unwrap().state_limit.is_some();
         assert!(!plan.tasks_of(Phase::Promised).iter().any(has_limit));
-        assert_eq!(names(&Plan::new(ONLY_ROUNDS), Phase::Promised), [""; 0]);
+        assert_eq!(names(&Plan::new(ONLY_ROUNDS, &LeftOut::default()), Phase::Promised), [""; 0]);
     }
 
     #[test]
@@ -298,13 +325,18 @@ mod tests {
             search
                 .is_some_and(|search| search.model_check().required_goals().contains(&"read_busy"))
         };
-        assert!(Plan::new(WHOLE).tasks_of(Phase::Round(7)).iter().any(requires_it));
+        assert!(
+            Plan::new(WHOLE, &LeftOut::default()).tasks_of(Phase::Round(7)).iter().any(requires_it)
+        );
     }
 
     #[test]
     fn the_promise_changes_no_round() {
         for round in [1, 7, 40].map(Phase::Round) {
-            assert_eq!(names(&Plan::new(WHOLE), round), names(&Plan::new(ONLY_ROUNDS), round));
+            assert_eq!(
+                names(&Plan::new(WHOLE, &LeftOut::default()), round),
+                names(&Plan::new(ONLY_ROUNDS, &LeftOut::default()), round)
+            );
         }
     }
 
@@ -340,10 +372,43 @@ mod tests {
     }
 
     #[test]
+    fn liveness_follows_the_second_round_or_the_only_one() {
+        let phases = |rounds| Plan::of(Vec::new(), Extent { rounds, ..WHOLE }).phases();
+        assert_eq!(phases(7)[1], Phase::BasicLiveness);
+        assert_eq!(phases(7)[4..7], [Phase::Round(2), Phase::Liveness, Phase::Round(3)]);
+        assert_eq!(phases(1)[3..6], [Phase::Round(1), Phase::Liveness, Phase::Promised]);
+
+        let plan = Plan::new(ONLY_ROUNDS, &LeftOut::default());
+        assert_eq!(names(&plan, Phase::BasicLiveness), ["live-3of3", "live-3of3/no-pre-vote"]);
+    }
+
+    #[test]
+    fn a_feature_that_is_left_out_loses_its_promise_but_stays_in_the_rounds() {
+        let whole = Plan::new(WHOLE, &LeftOut::default());
+        let without = Plan::new(WHOLE, &LeftOut::default().with("transfer").unwrap());
+        assert_eq!(names(&without, Phase::Round(7)), names(&whole, Phase::Round(7)));
+        for phase in [Phase::Liveness, Phase::Promised] {
+            let mut expected = names(&whole, phase);
+            expected.retain(|name| !name.contains("transfer"));
+            assert_eq!(names(&without, phase), expected);
+        }
+    }
+
+    #[test]
+    fn a_feature_must_happen_in_a_promised_model_even_if_that_need_not_be_exhausted() {
+        let mut plan = Plan::of(vec![model("3of3/split-vote"), model("2of2/read")], ONLY_ROUNDS);
+        let tasks = plan.tasks_of(Phase::Round(1));
+        for (task, duty) in tasks.iter().zip([Duty::Promised, Duty::Tried]) {
+            let vacuous = Outcome::new(Ending::Vacuous(Absence::Events(Vec::new())), 0);
+            assert_eq!(plan.record(task, Duty::Tried, vacuous).duty, duty);
+        }
+    }
+
+    #[test]
     fn the_estimate_counts_each_model_once() {
         let model = model("3of3/split-vote");
         let size = model.size;
-        let phases = Plan::new(WHOLE).phases();
+        let phases = Plan::new(WHOLE, &LeftOut::default()).phases();
         let without = Plan::of(Vec::new(), WHOLE).cost_of(&phases);
         assert_eq!(Plan::of(vec![model], WHOLE).cost_of(&phases), without + size);
     }

@@ -2,15 +2,23 @@
 
 use crate::checks::{Check, NotRun, Outcome};
 use crate::judgement::{decide, gap_of};
+use crate::left_out::ASSUMPTIONS;
 use crate::plan::{Phase, Plan, Task};
 use crate::schedule::{Halt, Schedule, Sharing, Update};
 use crate::{Duty, Event, GateProgress, GateVerdict, Judgement, OwnRules, Record};
-use crate::{own_rules, services};
+use crate::{LeftOut, WeakerGate, liveness, own_rules};
+use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::Properties;
+use quorate_specification::recovery::RECOVERABILITY;
+
+/// The limit of a search that tests whether an assumption explains a violation. That is only advice,
+/// so it must not delay the report for long.
+const MAX_STATES_FOR_ADVICE: u64 = 200_000;
 
 /// A running gate.
 pub(crate) struct Run<'a> {
     plan: Plan,
+    left_out: &'a LeftOut,
     schedule: Schedule<'a>,
     observer: &'a mut dyn FnMut(Event<'_>),
     own_rules: OwnRules,
@@ -18,7 +26,7 @@ pub(crate) struct Run<'a> {
     done: u64,
     /// The estimated work of all tasks, unless the gate ends only with its budget.
     total: Option<u64>,
-    /// Whether each check so far has run to its end, or to its limit of states.
+    /// Whether each check of safety so far has run to its end, or to its limit of states.
     is_whole: bool,
     finished_rounds: u32,
 }
@@ -26,11 +34,13 @@ pub(crate) struct Run<'a> {
 impl<'a> Run<'a> {
     pub(crate) fn new(
         plan: Plan,
+        left_out: &'a LeftOut,
         schedule: Schedule<'a>,
         observer: &'a mut dyn FnMut(Event<'_>),
     ) -> Run<'a> {
         Run {
             plan,
+            left_out,
             schedule,
             observer,
             own_rules: OwnRules::default(),
@@ -51,12 +61,21 @@ impl<'a> Run<'a> {
             Some(NotRun::Violation) => self.schedule.properties.clone(),
             _ => self.with_untested_formulas(),
         };
+        let records = self.plan.records();
+        let verdict = decide(records, halt, &properties);
+        let weaker = match &verdict {
+            GateVerdict::Violated(RECOVERABILITY | CONVERGENCE) => self.without_the_assumption(),
+            GateVerdict::Incomplete(_) if properties.unchecked().is_empty() => {
+                WeakerGate::passing(records, self.left_out, self.finished_rounds, halt)
+            }
+            _ => None,
+        };
         Judgement {
-            verdict: decide(self.plan.records(), halt, &properties),
+            verdict,
             records: self.plan.into_records(),
             own_rules: self.own_rules,
             properties,
-            finished_rounds: self.finished_rounds,
+            weaker,
             elapsed: self.schedule.budget.begun.elapsed(),
         }
     }
@@ -80,11 +99,6 @@ impl<'a> Run<'a> {
                 }
                 (Err(Halt::Stopped), why) => return Err(why.unwrap_or(NotRun::Interrupted)),
             }
-
-            // A check that was stopped might still have shown the service.
-            if self.is_whole && !services::missing(self.plan.records()).is_empty() {
-                return Err(NotRun::Violation);
-            }
         }
         Ok(())
     }
@@ -102,6 +116,7 @@ impl<'a> Run<'a> {
             }
             Phase::OwnRulesInRuns => self.check_own_rules(own_rules::in_runs())?,
             Phase::FirstSimulation | Phase::Promised => self.run_planned(phase, Duty::Tried)?,
+            Phase::BasicLiveness | Phase::Liveness => self.run_planned(phase, Duty::Promised)?,
             Phase::Round(_) => {
                 self.run_planned(phase, Duty::Tried)?;
                 self.finished_rounds += u32::from(self.is_whole);
@@ -121,7 +136,9 @@ impl<'a> Run<'a> {
             let is_side_by_side = is_search(&part[0]) && duty != Duty::Optional;
             let sharing = if is_side_by_side { Sharing::SideBySide } else { Sharing::OneByOne };
             self.run_tasks(part, sharing, &mut |run, task, outcome| {
-                run.is_whole &= gap_of(Duty::Tried, &outcome.ending, None).is_none();
+                if duty == Duty::Tried {
+                    run.is_whole &= gap_of(duty, &outcome.ending, None).is_none();
+                }
                 (run.observer)(Event::Ended(run.plan.record(task, duty, outcome)));
             })?;
         }
@@ -136,8 +153,8 @@ impl<'a> Run<'a> {
 
         let mut result = Ok(());
         let _ = self.run_tasks(&tasks, Sharing::SideBySide, &mut |run, task, outcome| {
-            let record = Record { check: task.check.clone(), duty: Duty::Optional, outcome };
-            if own_rules::shows_harm(&record) {
+            let record = Record::new(task.check.clone(), Duty::Optional, outcome);
+            if own_rules::shows_harm(&record, run.left_out) {
                 (run.observer)(Event::Ended(run.plan.record(task, record.duty, record.outcome)));
                 result = Err(Halt::Violated);
             } else {
@@ -177,6 +194,35 @@ impl<'a> Run<'a> {
             None => budget.begun.elapsed().div_duration_f64(budget.total),
         };
         share.min(1.0)
+    }
+
+    /// After a violation of liveness, returns the gate without the first assumption that the
+    /// violation needs, if it needs one.
+    fn without_the_assumption(&mut self) -> Option<WeakerGate> {
+        let mut records = self.plan.records().iter();
+        let is_violated =
+            |record: &&Record| record.is_liveness && record.outcome.ending.finding().is_some();
+        let name = records.find(is_violated)?.name().to_owned();
+
+        for assumption in ASSUMPTIONS {
+            let left_out = self.left_out.with(assumption)?;
+            let same =
+                liveness::models(&left_out).into_iter().find(|model| model.check.name == name);
+            if left_out != *self.left_out && same.is_none_or(|model| self.passes(model.check)) {
+                return Some(WeakerGate { left_out, only_rounds: None });
+            }
+        }
+        None
+    }
+
+    fn passes(&mut self, mut check: Check) -> bool {
+        check.adapt_search(|search| search.state_limit = Some(MAX_STATES_FOR_ADVICE));
+        let mut has_passed = false;
+        let tasks = [Task { check, cost: 0, model: None }];
+        let _ = self.run_tasks(&tasks, Sharing::SideBySide, &mut |_, _, outcome| {
+            has_passed = outcome.ending.is_pass();
+        });
+        has_passed
     }
 
     fn has_passed_so_far(&self) -> bool {

@@ -200,7 +200,7 @@ impl Shared<'_> {
 #[cfg(test)]
 mod tests {
     use super::{Budget, Halt, Properties, Schedule, Sharing, Task, Update};
-    use crate::checks::{Ending, Work};
+    use crate::checks::Ending;
     use crate::models::Model;
     use crate::testing::{adapted, budget, model, wiped};
     use quorate_models::{StopReason, Stopper};
@@ -214,9 +214,7 @@ mod tests {
         on_end: &mut dyn FnMut(Ending, u64),
     ) -> Result<(), Halt> {
         let task = |Model { mut check, .. }| {
-            if let Work::Search(search) = &mut check.work {
-                search.state_limit = state_limit;
-            }
+            check.adapt_search(|search| search.state_limit = state_limit);
             Task { check, cost: 0, model: None }
         };
         let tasks = Vec::from_iter(models.into_iter().map(task));

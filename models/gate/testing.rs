@@ -1,6 +1,6 @@
 //! Small models and gates for the tests of this crate.
 
-use crate::checks::{Budget, Check, Context, Outcome, Work};
+use crate::checks::{Budget, Check, Context, Outcome};
 use crate::models::{self, Model};
 use quorate_models::{Bounds, Stopper};
 use quorate_specification::custom::Properties;
@@ -23,8 +23,7 @@ pub(crate) fn bounds_of(name: &str) -> Bounds {
 /// Returns a generated model with other bounds.
 pub(crate) fn adapted(name: &str, change: impl FnOnce(&mut Bounds)) -> Model {
     let mut model = model(name);
-    let Work::Search(search) = &mut model.check.work else { unreachable!("a model is searched") };
-    change(&mut search.bounds);
+    model.check.adapt_search(|search| change(&mut search.bounds));
     model
 }
 

@@ -39,8 +39,8 @@ fn run_step(session: &Session, inputs: &[(&str, &str)], stop: Option<Signal>) ->
     let mut bash = Command::new("bash");
     bash.args(["-eo", "pipefail", "-c", script]).current_dir(&session.directory);
     bash.env("PROGRAM", quorate().get_program());
-    for input in ["budget", "property", "rounds", "exhaust", "incomplete"] {
-        bash.env(input.to_uppercase(), default_of(input));
+    for input in ["budget", "property", "rounds", "exhaust", "leave-out", "incomplete"] {
+        bash.env(input.to_uppercase().replace('-', "_"), default_of(input));
     }
     bash.envs([("JUNIT", "junit.xml"), ("PAGE", "page.html")]).envs(inputs.iter().copied());
     bash.envs([("GITHUB_OUTPUT", "output"), ("GITHUB_STEP_SUMMARY", "summary.md")]);
@@ -103,9 +103,10 @@ fn the_inputs_choose_the_command_and_by_default_the_whole_gate() {
     let session = Session::new("action_inputs");
     let gate = ("PROPERTY", "end-to-end");
     let allow = ("INCOMPLETE", "allow");
-    let cases: [(&[(&str, &str)], &str); 11] = [
+    let cases: [(&[(&str, &str)], &str); 12] = [
         (&[], "gate"),
         (&[gate], "gate"),
+        (&[("LEAVE_OUT", "change, read")], "gate --leave-out change,read"),
         (&[("BUDGET", "1 h")], "gate --budget 1 h"),
         (&[("PROPERTY", "all")], "ci"),
         (&[("PROPERTY", "all"), ("EXHAUST", "false")], "ci"),
@@ -129,6 +130,7 @@ fn a_misspelt_or_misplaced_input_fails_the_job() {
     for (input, message) in [
         (("EXHAUST", "yes"), "expected true or false"),
         (("PROPERTY", "gate"), "expected all or end-to-end"),
+        (("LEAVE_OUT", "read"), "set property: end-to-end"),
         (("ROUNDS", "2"), "set property: end-to-end"),
         (("EXHAUST", "true"), "set property: end-to-end"),
     ] {

@@ -13,6 +13,9 @@ inputs:
   exhaust:
     description: With end-to-end, whether small-cluster and each pair of features on three servers are searched to the end (true or false); by default true, unless incomplete is allow
     default: ""
+  leave-out:
+    description: With end-to-end, the features and assumptions that a variant gives up on purpose, like change,two-changes
+    default: ""
   incomplete:
     description: Whether checks that do not fit into the budget fail the job (fail) or are warnings (allow); with rounds or exhaust they always fail it
     default: fail
@@ -37,6 +40,7 @@ runs:
         PROPERTY: ${{ inputs.property }}
         ROUNDS: ${{ inputs.rounds }}
         EXHAUST: ${{ inputs.exhaust }}
+        LEAVE_OUT: ${{ inputs.leave-out }}
         INCOMPLETE: ${{ inputs.incomplete }}
       run: |
         refuse() { echo "::error::$1"; exit 64; }
@@ -53,13 +57,14 @@ runs:
         case "${PROPERTY:-end-to-end}" in
           all)
             command=ci
-            if [ -n "$ROUNDS" ] || [ "$EXHAUST" = true ]; then
-              refuse "rounds and exhaust belong to the gate; set property: end-to-end"
+            if [ -n "$ROUNDS$LEAVE_OUT" ] || [ "$EXHAUST" = true ]; then
+              refuse "rounds, exhaust and leave-out belong to the gate; set property: end-to-end"
             fi
             if [ "$INCOMPLETE" = allow ]; then options+=(--allow-timeout); fi
             ;;
           end-to-end)
             command=gate
+            if [ -n "$LEAVE_OUT" ]; then options+=(--leave-out "${LEAVE_OUT//[[:space:]]/}"); fi
             if [ "$EXHAUST" = false ]; then options+=(--no-exhaust); fi
             if [ -n "$ROUNDS" ]; then
               options+=(--rounds "$ROUNDS")

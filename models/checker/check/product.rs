@@ -3,17 +3,16 @@
 //! **The promise: only a finished search passes, and only a run of the exact model fails.** The chapter
 //! in `models/checker/fast/product/mod.rs` explains the search.
 
-use crate::check::covering;
 use crate::check::limits::memory_used;
 use crate::check::search::{self, POLL_INTERVAL};
+use crate::check::{covering, goal_searches};
 use crate::fast::product::{Halt, Product, Tally};
 use crate::fast::{FastModel, Guide, Reductions};
 use crate::model::assumptions::Scope;
-use crate::named::Story;
 use crate::{
     ASSERTIONS, Bounds, CheckOutcome, CheckProgress, Counts, CoveringError, Engine, Limits, Mode,
-    Options, ProductCounts, ProductError, ProductOutcome, ProductPhase, Progress, Report, SYMMETRY,
-    SearchStatus, StopReason, Verdict,
+    Named, Options, ProductCounts, ProductError, ProductOutcome, ProductPhase, Progress, Report,
+    SYMMETRY, SearchStatus, StopReason, Verdict,
 };
 use quorate_cluster::ActionKind;
 use quorate_specification::custom::Properties;
@@ -43,6 +42,7 @@ pub(super) fn unsupported(bounds: &Bounds, options: &Options) -> Option<&'static
         witnessed_actions: _,
         // The builder knows whether the user has asked for recovery. It sets the others itself.
         recovery: _,
+        minority_down: _,
         engine: _,
         required: _,
         recorded: _,
@@ -65,8 +65,8 @@ pub(super) fn unsupported(bounds: &Bounds, options: &Options) -> Option<&'static
 pub(super) struct ProductCheck<'a> {
     pub(super) scope: &'a Scope,
     pub(super) options: &'a Options,
-    /// The story of a named model, which must replay.
-    pub(super) story: Option<Story>,
+    /// The named model, if the check has its bounds.
+    pub(super) model: Option<Named>,
     /// The counts that the search must find.
     pub(super) recorded: Option<ProductCounts>,
     pub(super) watch: &'a mut dyn FnMut(&CheckProgress),
@@ -203,17 +203,11 @@ impl ProductCheck<'_> {
     /// Shows that a pass is not vacuous, and compares its counts with the recorded ones.
     fn confirm_pass(&mut self, outcome: &mut CheckOutcome, product: &mut ProductOutcome) {
         let report = &mut outcome.report;
-        if let Some(story) = self.story {
-            match story.replay_within(self.scope) {
-                Ok(goals) => product.witnessed = goals,
-                Err(why) => {
-                    report.verdict = Verdict::Vacuous;
-                    report.missing = vec![story.name];
-                    product.story_error = Some(why);
-                    return;
-                }
+        if let Some(model) = self.model.filter(Named::uses_product_by_default) {
+            self.show_goals(&model, report, product);
+            if !matches!(report.verdict, Verdict::Exhausted) {
+                return;
             }
-            product.story = Some(story.name);
         }
 
         // An exact search has goals of its own, and has left the groups unfinished.
@@ -227,6 +221,37 @@ impl ProductCheck<'_> {
             product.changed_from = Some(recorded);
         } else if let Err(reason) = self.witness(&mut product.witnessed, &mut report.fired) {
             report.verdict = Verdict::Incomplete(reason);
+        }
+    }
+
+    /// Requires real runs that reach the goals of a model: its story, or else those of exact
+    /// searches.
+    fn show_goals(&mut self, model: &Named, report: &mut Report, product: &mut ProductOutcome) {
+        if let Some(story) = model.story() {
+            match story.replay_within(self.scope) {
+                Ok(goals) => {
+                    product.witnessed = goals;
+                    product.story = Some(story.name);
+                }
+                Err(why) => {
+                    report.verdict = Verdict::Vacuous;
+                    report.missing = vec![story.name];
+                    product.story_error = Some(why);
+                }
+            }
+            return;
+        }
+
+        match goal_searches::search(model, self.options, self.watch) {
+            Ok(shown) if shown.missing.is_empty() => {
+                product.witnessed = shown.reached;
+                product.has_searched_goals = true;
+            }
+            Ok(shown) => {
+                report.verdict = Verdict::Vacuous;
+                report.missing = shown.missing;
+            }
+            Err(reason) => report.verdict = Verdict::Incomplete(reason),
         }
     }
 

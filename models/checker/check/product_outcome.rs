@@ -25,6 +25,8 @@ pub struct ProductOutcome {
     pub story: Option<&'static str>,
     /// Why that story does not replay. The report then names it as `missing`.
     pub story_error: Option<String>,
+    /// Whether exact searches within the bounds have reached the goals of a model without a story.
+    pub has_searched_goals: bool,
     /// The recorded counts, if they differ from the found ones.
     pub changed_from: Option<ProductCounts>,
     /// Some goals that real runs reach. They show that the properties could have failed.

@@ -3,11 +3,17 @@
 //! Most steps are one action. With immediate syncs, a disk finishes each write before anything else
 //! happens, and with immediate snapshots, a server removes applied entries from its log. The
 //! clusters in between are not states of the model.
+//!
+//! An edited core may ignore a compaction, or answer each finished write with another. Such a step
+//! would never end, so it fails like an assertion.
 
 use crate::Bounds;
 use quorate_cluster::{Action, ActionResult, Cluster, Envelope, InvalidAction};
 use quorate_core::{Message, Parameters};
 use quorate_specification::{Transition, guarded};
+
+/// The greatest number of syncs and snapshots in a row. The unchanged core needs only a few.
+const MAX_DUE_ACTIONS: usize = 64;
 
 /// A performed action, with the clusters before and after it.
 pub(crate) struct PerformedAction {
@@ -28,8 +34,9 @@ impl PerformedAction {
 pub(crate) struct AtomicStep {
     /// The performed actions, in order.
     pub(crate) performed: Vec<PerformedAction>,
-    /// The action in which an assertion of a server failed, with the cluster before it. It ends the
-    /// step and is not among the performed actions.
+    /// The action in which an assertion of a server failed, or after which the step is
+    /// [endless](why_endless), with the cluster before it. It ends the step and is not among the
+    /// performed actions.
     pub(crate) failed: Option<(Cluster, Action)>,
 }
 
@@ -66,11 +73,29 @@ impl AtomicStep {
             let result = result?;
 
             let due = after.due_action(bounds.sync, bounds.snapshots);
+            if why_endless(&action, due.as_ref(), performed.len()).is_some() {
+                return Ok(AtomicStep { performed, failed: Some((before, action)) });
+            }
             let due = due.map(|due| (copy(&after), due));
             performed.push(PerformedAction { before, action, result, after });
             let Some(due) = due else { return Ok(AtomicStep { performed, failed: None }) };
             (before, action) = due;
         }
+    }
+}
+
+/// Returns why the syncs and snapshots of a step never end, if that is so. The `action` has followed
+/// so many `earlier` ones, and has left another one `due`.
+pub fn why_endless(action: &Action, due: Option<&Action>, earlier: usize) -> Option<String> {
+    let due = due?;
+    match due {
+        Action::Compact { server, index } if due == action => {
+            Some(format!("{server} ignores the snapshot of its entries up to {index}"))
+        }
+        _ if earlier >= MAX_DUE_ACTIONS => Some(format!(
+            "the step never ends: after {earlier} syncs and snapshots, `{due}` is due"
+        )),
+        _ => None,
     }
 }
 

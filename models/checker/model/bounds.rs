@@ -18,8 +18,10 @@ use quorate_core::{CommitNotice, Parameters};
 pub struct Bounds {
     /// The number of servers.
     pub servers: u8,
-    /// The number of servers that vote initially. 0 means all.
+    /// The number of servers that vote initially. 0 means all but the learners.
     pub voters: u8,
+    /// The number of servers that are learners initially, as far as the voters leave any.
+    pub learners: u8,
     /// The behaviour of the network.
     pub network: NetworkKind,
     /// The greatest term. For a core that skips terms, a check multiplies it by the
@@ -159,7 +161,8 @@ macro_rules! budget {
 /// All bounds, in the order of their documentation.
 pub const BOUNDS: &[Bound] = &[
     number!("servers", servers: u8, 1..=7, "servers"),
-    number!("voters", voters: u8, 0..=7, "servers that vote at first; 0 for all"),
+    number!("voters", voters: u8, 0..=7, "servers that vote at first; 0 for all but the learners"),
+    number!("learners", learners: u8, 0..=6, "servers that are learners at first"),
     Bound {
         flag: "network",
         domain: Domain::Word(&["facts", "in-flight"]),
@@ -287,6 +290,7 @@ impl Bounds {
     pub const LEAST: Bounds = Bounds {
         servers: 3,
         voters: 0,
+        learners: 0,
         network: NetworkKind::InFlight,
         max_term: 1,
         max_log: 1,
@@ -332,8 +336,12 @@ impl Bounds {
             pre_vote: self.pre_vote,
         };
 
-        let voters = if self.voters == 0 { self.servers } else { self.voters.min(self.servers) };
-        Setup { servers: self.servers, voters, network: self.network, parameters }
+        let voters = match self.voters {
+            0 => self.servers.saturating_sub(self.learners).max(1),
+            voters => voters.min(self.servers),
+        };
+        let learners = self.learners.min(self.servers.saturating_sub(voters));
+        Setup { servers: self.servers, voters, learners, network: self.network, parameters }
     }
 
     /// Returns the bounds that the [product search](crate::Engine::Product) checks in the place of these:

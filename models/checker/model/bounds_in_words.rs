@@ -87,6 +87,11 @@ impl Bounds {
         if self.setup().voters < self.servers {
             sentences.push(format!("At first, {} of the servers vote", self.setup().voters));
         }
+        match self.setup().learners {
+            0 => {}
+            1 => sentences.push("At first, one server is a learner".to_owned()),
+            learners => sentences.push(format!("At first, {learners} servers are learners")),
+        }
         if self.changes > 0 {
             let changes = count(self.changes, "change", "changes");
             sentences.push(match self.requested_changes {

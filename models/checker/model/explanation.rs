@@ -5,12 +5,12 @@
 //! there passes a search of its own, so it must not hide the violation of another property.
 
 use crate::model::assumptions::Scope;
-use crate::model::atomic_step::AtomicStep;
+use crate::model::atomic_step::{AtomicStep, why_endless};
 use crate::model::protocol_model::ViolatingPath;
 use quorate_cluster::{Action, Cluster};
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::PropertyInfo;
-use quorate_specification::{ASSERTIONS, ExtraCheck, Refinement, Transition, Violation};
+use quorate_specification::{ASSERTIONS, ExtraCheck, Refinement, Transition, Violation, guarded};
 
 /// What a search has checked in its steps and states.
 pub(crate) struct Criteria<'a> {
@@ -63,9 +63,15 @@ impl Criteria<'_> {
                     return Explanation::Violated((violation, actions));
                 }
             }
-            if let Some((_, action)) = failed {
+            if let Some((mut before, action)) = failed {
+                // The counterexample finds the text of a failed assertion by itself.
+                let mut violation = without_reason(ASSERTIONS);
+                if guarded(|| before.perform(parameters, &action)).is_ok() {
+                    let due = before.due_action(bounds.sync, bounds.snapshots);
+                    violation.why.extend(why_endless(&action, due.as_ref(), performed.len()));
+                }
                 actions.push(action);
-                return Explanation::Violated((without_reason(ASSERTIONS), actions));
+                return Explanation::Violated((violation, actions));
             }
             cluster.clone_from(end.expect("a step has an action"));
         }

@@ -89,6 +89,7 @@ impl Bounds {
     pub fn with_setting(&self, setup: &Setup) -> Bounds {
         let mut bounds = Bounds {
             servers: setup.servers,
+            learners: setup.learners,
             batch: setup.parameters.batch as u64,
             window: setup.parameters.window as u64,
             commit_notice: setup.parameters.commit_notice,

@@ -31,6 +31,7 @@ mod witnesses;
 
 pub use additions::SELECTION_IS_CHECKED;
 pub use assumptions::{Assumption, Contradiction};
+pub use atomic_step::why_endless;
 pub use bounds::{ANY, BOUNDS, Bound, Bounds, Domain, OutOfDomain};
 pub use budget_use::BudgetUse;
 pub use initial_state::{ADDED_BY_SEARCH, InitialState};

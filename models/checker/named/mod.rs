@@ -69,7 +69,7 @@ impl Named {
     /// Returns whether a check of this model uses the product search by default. No exact search
     /// finishes such a model.
     pub fn uses_product_by_default(&self) -> bool {
-        self.story().is_some()
+        matches!(self.name, "small-cluster" | "small-cluster-read")
     }
 
     /// Returns whether a check of this model uses the covering search by default. That is the fastest
@@ -98,7 +98,7 @@ impl Named {
         (states, self.recorded_covering().unwrap_or(u64::MAX))
     }
 
-    /// Returns the story that reaches the required goals, for a model of the product search.
+    /// Returns the story that reaches the required goals, if the model has one.
     pub(crate) fn story(&self) -> Option<Story> {
         story::of(self.name, self.required)
     }

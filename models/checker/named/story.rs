@@ -1,8 +1,7 @@
-//! The stories that show that the models of the product search are not vacuous.
+//! The story that shows that `small-cluster-read` is not vacuous.
 //!
-//! Any other model must reach its goals in its search. But a goal in a group of the product search may
-//! be unreachable. So each of its models has a scenario, which must be a run within the bounds, and
-//! must reach the goals.
+//! A goal in a group of the product search may be unreachable. So this model has a scenario, which
+//! must be a run within the bounds, and must reach the goals.
 
 use crate::model::assumptions::Scope;
 use crate::{PlainModel, SearchStatus, Stopper};
@@ -20,18 +19,8 @@ pub(crate) struct Story {
 
 /// Returns the story of the model with this name and these required goals, if it has one.
 pub(super) fn of(model: &str, goals: &'static [&'static str]) -> Option<Story> {
-    macro_rules! story {
-        ($name:literal) => {{
-            let text = include_str!(concat!(env!("QUORATE_SCENARIOS"), "/", $name, ".txt"));
-            Some(Story { name: $name, text, goals })
-        }};
-    }
-
-    match model {
-        "small-cluster" => story!("write_survives_a_crash"),
-        "small-cluster-read" => story!("read_after_a_crash"),
-        _ => None,
-    }
+    let text = include_str!(concat!(env!("QUORATE_SCENARIOS"), "/read_after_a_crash.txt"));
+    (model == "small-cluster-read").then_some(Story { name: "read_after_a_crash", text, goals })
 }
 
 impl Story {
@@ -79,7 +68,7 @@ mod tests {
     #[test]
     fn a_story_replays_only_within_its_bounds_and_with_its_goals() {
         let models = Vec::from_iter(NAMED.iter().filter_map(|model| Some((model, model.story()?))));
-        assert_eq!(models.len(), 2);
+        assert_eq!(models.len(), 1);
 
         for (model, story) in models {
             let replays = |story: Story, bounds| story.replay_within(&Scope::new(bounds)).is_ok();

@@ -146,8 +146,23 @@ fn a_property_passes_only_if_a_real_run_tests_it() {
 
 #[test]
 fn a_model_whose_story_leaves_its_bounds_is_vacuous() {
-    let model = Named { bounds: PAIR.lifted(), ..*find("small-cluster").expect("a model") };
+    let model = Named { bounds: PAIR.lifted(), ..*find("small-cluster-read").expect("a model") };
     let report = run(ModelCheck::named(&model)).report;
     assert!(matches!(report.verdict, Verdict::Vacuous), "{report:?}");
-    assert_eq!(report.missing, ["write_survives_a_crash"]);
+    assert_eq!(report.missing, ["read_after_a_crash"]);
+}
+
+#[test]
+fn small_cluster_is_vacuous_unless_a_write_and_a_failover_fit_into_its_bounds() {
+    let model = *find("small-cluster").expect("a model");
+    let missing = |max_log| {
+        let bounds = Bounds { servers: 2, max_log, ..model.bounds };
+        let check = ModelCheck::named(&Named { bounds, ..model }).compare_counts(false);
+        let report = run(check).report;
+        assert_eq!(matches!(report.verdict, Verdict::Vacuous), !report.missing.is_empty());
+        report.missing
+    };
+    assert_eq!(missing(3), [""; 0]);
+    assert_eq!(missing(2), ["a new leader with the write"]);
+    assert!(missing(1).contains(&"command_committed"));
 }

@@ -293,6 +293,9 @@ impl Notation for Setup {
         if self.voters != self.servers {
             write!(out, " voters={}", self.voters)?;
         }
+        if self.learners > 0 {
+            write!(out, " learners={}", self.learners)?;
+        }
         write!(out, " network={}", self.network.name())?;
 
         write!(out, " batch={batch} window={window} max_uncommitted={max_uncommitted}")?;
@@ -309,6 +312,9 @@ impl Notation for Setup {
         let servers = read_servers(reader, Configuration::MAX_VOTERS)?;
         let has_voters = reader.take(" voters=");
         let voters = if has_voters { read_servers(reader, usize::from(servers))? } else { servers };
+        let has_learners = voters < servers && reader.take(" learners=");
+        let others = usize::from(servers - voters);
+        let learners = if has_learners { read_servers(reader, others)? } else { 0 };
 
         if !reader.take(" network=") {
             return Err(reader.error("network=faulty, network=in-flight or network=facts"));
@@ -328,7 +334,7 @@ impl Notation for Setup {
             careful_changes: reader.take(CAREFUL_CHANGES),
             pre_vote: reader.take(PRE_VOTE),
         };
-        Ok(Setup { servers, voters, network, parameters })
+        Ok(Setup { servers, voters, learners, network, parameters })
     }
 }
 

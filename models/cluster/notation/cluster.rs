@@ -14,9 +14,13 @@ impl Notation for Cluster {
         let Cluster { servers, network, clients, history } = self;
         write!(out, "cluster network={} issued={}", network.kind.name(), clients.issued)?;
         let all: ServerSet = servers.iter().map(|server| server.state.id).collect();
-        let founders = servers.first().map(|server| server.state.first_configuration.voters());
-        if let Some(founders) = founders.filter(|founders| *founders != all) {
-            write_field(out, "founders", &founders)?;
+        if let Some(first) = servers.first().map(|server| server.state.first_configuration) {
+            if first.voters() != all {
+                write_field(out, "founders", &first.voters())?;
+            }
+            if !first.learners().is_empty() {
+                write_field(out, "learners", &first.learners())?;
+            }
         }
 
         for server in servers {
@@ -51,6 +55,7 @@ impl Notation for Cluster {
         let network = Network::new(reader.field("network")?);
         let clients = Clients { issued: reader.field("issued")?, ..Clients::default() };
         let founders: Option<ServerSet> = reader.optional("founders")?;
+        let learners = reader.optional("learners")?.unwrap_or(ServerSet::EMPTY);
 
         let mut cluster =
             Cluster { servers: Vec::new(), network, clients, history: History::default() };
@@ -60,7 +65,8 @@ impl Notation for Cluster {
 
         // Unless the heading names the initial members, they are all servers.
         let all = cluster.servers.iter().map(|server| server.state.id);
-        let founders = Configuration::new(founders.unwrap_or_else(|| all.collect()));
+        let voters = founders.unwrap_or_else(|| all.collect());
+        let founders = Configuration::try_from((voters, ServerSet::EMPTY, learners));
         let founders = founders.map_err(|invalid| reader.error(invalid.to_string()))?;
         for server in &mut cluster.servers {
             server.state.first_configuration = founders;

@@ -16,7 +16,7 @@ impl Induction {
     pub(super) fn run(self, context: &Context<'_>) -> Outcome {
         let unknown = inductive::unknown_parts();
         if !unknown.is_empty() {
-            return Outcome::new(Ending::Undecided(unknown.join("\n")), 0);
+            return Outcome::new(Ending::UnknownParts(unknown), 0);
         }
 
         let states = States::Random(self.states);

@@ -82,6 +82,13 @@ impl Check {
         }
     }
 
+    /// Changes the search, if the check is one.
+    pub fn adapt_search(&mut self, change: impl FnOnce(&mut Search)) {
+        if let Work::Search(search) = &mut self.work {
+            change(search);
+        }
+    }
+
     /// Runs the check, with its selection of the user's `properties`.
     pub fn run(&self, properties: &Properties, context: &Context<'_>) -> Outcome {
         let properties = &match self.own_properties {

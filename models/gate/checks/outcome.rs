@@ -1,7 +1,7 @@
 //! How a check has ended.
 
 use quorate_models::simulation::minimise::Minimised;
-use quorate_models::{CheckOutcome, Contradiction, Counterexample, StopReason};
+use quorate_models::{CheckError, CheckOutcome, Contradiction, Counterexample, StopReason};
 use quorate_models::{inductive, simulation};
 use quorate_specification::Violation;
 use std::time::Duration;
@@ -16,19 +16,17 @@ pub struct Outcome {
     pub states: u64,
     /// Its duration.
     pub elapsed: Duration,
-    /// The goals that it has reached.
-    pub reached: Vec<&'static str>,
     /// The assumptions of a search that the core has contradicted. The search was repeated without
     /// them.
     pub contradictions: Vec<Contradiction>,
 }
 
 impl Outcome {
-    /// Returns an outcome that has taken no time, and has reached no goal.
+    /// Returns an outcome that has taken no time.
     #[doc(hidden)]
     pub const fn new(ending: Ending, states: u64) -> Outcome {
         let elapsed = Duration::ZERO;
-        Outcome { ending, states, elapsed, reached: Vec::new(), contradictions: Vec::new() }
+        Outcome { ending, states, elapsed, contradictions: Vec::new() }
     }
 }
 
@@ -52,8 +50,10 @@ pub enum Ending {
     CountChanged(u64, Box<CheckOutcome>),
     /// A limit or an interrupt has stopped the check.
     Stopped(StopReason),
-    /// The check cannot reach a verdict, for this reason.
-    Undecided(String),
+    /// A search cannot reach a verdict, for this reason.
+    Undecided(CheckError),
+    /// The inductive check does not know these messages and fields of an edited core.
+    UnknownParts(Vec<String>),
     /// The check did not begin.
     NotRun(NotRun),
 }
@@ -70,6 +70,15 @@ impl Ending {
         if let Ending::Violated(finding) = self { Some(finding) } else { None }
     }
 
+    /// Returns why the check cannot reach a verdict, if that is so.
+    pub fn why_undecided(&self) -> Option<String> {
+        match self {
+            Ending::Undecided(error) => Some(error.to_string()),
+            Ending::UnknownParts(parts) => Some(parts.join("\n")),
+            _ => None,
+        }
+    }
+
     /// Returns `pass`, unless something is `missing` of what had to happen.
     pub(super) fn unless_missing(pass: Ending, missing: Vec<&'static str>) -> Ending {
         if missing.is_empty() { pass } else { Ending::Vacuous(Absence::Events(missing)) }
@@ -81,8 +90,6 @@ impl Ending {
 pub enum Absence {
     /// These features or goals never happened.
     Events(Vec<&'static str>),
-    /// The story with this name no longer replays, for this reason.
-    Story(&'static str, String),
     /// No generated state satisfies the invariant.
     States,
 }

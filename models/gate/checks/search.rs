@@ -1,6 +1,7 @@
 //! The search of one model, and the test that it is not vacuous.
 
 use super::{Absence, Context, Discovery, Ending, Finding, Outcome};
+use quorate_cluster::ActionKind;
 use quorate_models::{
     Bounds, Calm, CheckOutcome, Engine, Limits, ModelCheck, Named, Safeguards, Verdict, Witness,
     default_memory_limit,
@@ -24,6 +25,8 @@ pub struct Search {
     pub convergence: Option<Calm>,
     /// The rules that servers use in those networks.
     pub safeguards: Safeguards,
+    /// Whether the cluster must also recover while a minority stays down.
+    pub minority_down: bool,
     /// The number of states at which it stops.
     pub state_limit: Option<u64>,
     /// What must happen in it, besides the goals of the model.
@@ -48,6 +51,8 @@ pub enum Evidence {
     Step(fn(&Transition<'_>) -> bool),
     /// A run has this many terms, and a leader in the last. Their numbers need not be consecutive.
     Terms(u64),
+    /// A server has taken or accepted an action of this kind.
+    Action(ActionKind),
 }
 
 impl Search {
@@ -64,6 +69,7 @@ impl Search {
             engine: Engine::Default,
             convergence: None,
             safeguards: Safeguards::default(),
+            minority_down: true,
             state_limit: None,
             required: Vec::new(),
         }
@@ -83,6 +89,7 @@ impl Search {
             .bounds(Bounds { refinement, ..self.bounds })
             .engine(self.engine)
             .property(self.property)
+            .minority_down(self.minority_down)
             .safeguards(self.safeguards);
         match self.convergence {
             Some(calm) => check.convergence(calm),
@@ -117,32 +124,27 @@ impl Search {
         // One search need not test each formula, so the caller judges that after all of them.
         match check.run_despite_unchecked(&mut |now| context.watch(now.search.counts.distinct)) {
             Ok(checked) => Outcome {
-                reached: checked.report.reached.clone(),
                 contradictions: checked.contradictions.clone(),
                 ..Outcome::new(self.ending(&checked, &witnesses), checked.report.counts.distinct)
             },
-            Err(error) => Outcome::new(Ending::Undecided(error.to_string()), 0),
+            Err(error) => Outcome::new(Ending::Undecided(error), 0),
         }
     }
 
     fn ending(&self, checked: &CheckOutcome, witnesses: &[(&str, Witness)]) -> Ending {
         let report = &checked.report;
-        let story_error = checked.product.as_ref().and_then(|product| product.story_error.clone());
-        match (&report.verdict, story_error) {
-            (Verdict::Violated(found), _) => Ending::Violated(Box::new(Finding {
+        match &report.verdict {
+            Verdict::Violated(found) => Ending::Violated(Box::new(Finding {
                 violation: Violation { property: found.property, why: found.why.clone() },
                 script: found.script.clone(),
                 discovery: Discovery::Search((**found).clone()),
             })),
-            (Verdict::Incomplete(reason), _) => Ending::Stopped(*reason),
-            (Verdict::CountChanged(recorded), _) => {
+            Verdict::Incomplete(reason) => Ending::Stopped(*reason),
+            Verdict::CountChanged(recorded) => {
                 Ending::CountChanged(*recorded, Box::new(checked.clone()))
             }
-            (Verdict::Vacuous, Some(why)) => {
-                Ending::Vacuous(Absence::Story(report.missing[0], why))
-            }
-            (Verdict::Vacuous, None) => Ending::Vacuous(Absence::Events(report.missing.clone())),
-            (Verdict::Exhausted, _) => {
+            Verdict::Vacuous => Ending::Vacuous(Absence::Events(report.missing.clone())),
+            Verdict::Exhausted => {
                 let pass = if checked.product.is_some() { Ending::Safe } else { Ending::Exhausted };
                 Ending::unless_missing(pass, self.missing(checked, witnesses))
             }
@@ -154,6 +156,7 @@ impl Search {
         let is_met = |requirement: &Requirement| match requirement.evidence {
             Evidence::Goal(goal) => checked.report.reached.contains(&goal),
             Evidence::Terms(count) => checked.terms.is_some_and(|seen| seen.until_leader >= count),
+            Evidence::Action(kind) => checked.report.fired[kind as usize] > 0,
             Evidence::Step(_) => witnesses
                 .iter()
                 .any(|(name, witness)| *name == requirement.name && witness.has_seen()),

@@ -76,7 +76,7 @@ impl Simulation {
         let reached = Vec::from_iter(in_set(result.summary.goals).map(|goal| goal.name));
         let missing = REQUIRED_GOALS.into_iter().filter(|goal| !reached.contains(goal));
         let ending = Ending::unless_missing(Ending::Simulated, missing.collect());
-        Outcome { reached, ..Outcome::new(ending, done) }
+        Outcome::new(ending, done)
     }
 }
 

@@ -34,15 +34,4 @@ impl Safeguards {
         }
         (!clauses.is_empty()).then(|| clauses.join("; "))
     }
-
-    /// Returns the first line of a scenario whose line `calm` has these rules. Only version 4 can
-    /// switch one off.
-    #[doc(hidden)]
-    pub const fn scenario_version(self) -> &'static str {
-        if self.pre_vote && self.leader_timeouts {
-            "scenario version=3"
-        } else {
-            "scenario version=4"
-        }
-    }
 }

@@ -31,7 +31,8 @@ impl Start {
 
 /// Returns servers under their canonical names, and the new name of each.
 pub(super) fn canonical(servers: &[&Server]) -> (Vec<Server>, [ServerId; MAX_SERVERS]) {
-    // No part of the key depends on names. The initial voters keep the smallest ids.
+    // No part of the key depends on names. The initial voters keep the smallest ids, and the initial
+    // learners the next ones.
     let key = |place: usize| {
         let state = &servers[place].state;
         let progress = (
@@ -40,8 +41,10 @@ pub(super) fn canonical(servers: &[&Server]) -> (Vec<Server>, [ServerId; MAX_SER
             state.commit_index,
         );
         let vote = state.voted_for.map(|candidate| candidate == state.id);
-        let is_initial = rules::all_voters(&state.first_configuration).contains(state.id);
-        Reverse((is_initial, state.role.is_leader(), progress, vote, state.pending_writes.len()))
+        let first = &state.first_configuration;
+        let at_first =
+            [rules::all_voters(first), first.learners()].map(|set| set.contains(state.id));
+        Reverse((at_first, state.role.is_leader(), progress, vote, state.pending_writes.len()))
     };
     let keys: Vec<_> = (0..servers.len()).map(key).collect();
     let mut orders: Vec<Vec<usize>> = vec![Vec::new()];

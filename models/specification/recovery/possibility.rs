@@ -16,16 +16,18 @@ pub enum Possibility {
     Recovery,
     /// [`TRANSFER_COMPLETES`].
     Transfer,
+    /// [`RECOVERABILITY`] with all servers up, for a variant that needs more than a majority.
+    RecoveryWithAllUp,
 }
 
 impl Possibility {
-    /// All possibility properties. If a state violates several, the first is reported.
+    /// All possibility properties, each in its strongest form. If a state violates several, the first is reported.
     pub const ALL: &[Possibility] = &[Possibility::Recovery, Possibility::Transfer];
 
     /// Returns the name of the property.
     pub const fn name(self) -> &'static str {
         match self {
-            Possibility::Recovery => RECOVERABILITY,
+            Possibility::Recovery | Possibility::RecoveryWithAllUp => RECOVERABILITY,
             Possibility::Transfer => TRANSFER_COMPLETES,
         }
     }
@@ -46,6 +48,7 @@ impl Possibility {
     pub(super) fn play<S: Steps>(self, schedule: &mut Schedule<'_, S>) -> Result<(), String> {
         match self {
             Possibility::Recovery => recoverability::check(schedule).map(drop),
+            Possibility::RecoveryWithAllUp => recoverability::check_with_all_up(schedule).map(drop),
             Possibility::Transfer => transfer::check(schedule),
         }
     }

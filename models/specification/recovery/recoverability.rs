@@ -32,12 +32,18 @@ pub const RECOVERABILITY: &str = "Recoverability";
 /// Plays all schedules. Returns the number of rounds of the one in which all servers run, or why a
 /// cluster is stuck.
 pub(super) fn check<S: Steps>(schedule: &mut Schedule<'_, S>) -> Result<u64, String> {
+    let rounds = check_with_all_up(schedule)?;
     let servers = schedule.beginning();
-    let rounds = play(schedule, &servers, Places::all(servers.len()))?;
     for up in smallest_sufficient_sets(&servers) {
         schedule.recover_once(up, |schedule| play(schedule, &servers, up))?;
     }
     Ok(rounds)
+}
+
+/// Plays only the schedule in which all servers run.
+pub(super) fn check_with_all_up<S: Steps>(schedule: &mut Schedule<'_, S>) -> Result<u64, String> {
+    let servers = schedule.beginning();
+    play(schedule, &servers, Places::all(servers.len()))
 }
 
 fn play<S: Steps>(

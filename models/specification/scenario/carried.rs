@@ -1,16 +1,9 @@
 //! The lines of a scenario that carry a file of properties. Each begins with `>`.
 
-use super::{
-    END, ScenarioError, VERSION, VERSION_WITH_CALM, VERSION_WITH_PROPERTIES,
-    VERSION_WITH_SAFEGUARDS, script_of, unquoted,
-};
+use super::version::Version;
+use super::{END, ScenarioError, script_of, unquoted};
 use crate::convergence::CONVERGENCE;
 use crate::custom::{Properties, Refused};
-
-/// Returns the first line of a scenario with these properties.
-pub(super) fn version(properties: &Properties) -> &'static str {
-    if properties.text().is_some() { VERSION_WITH_PROPERTIES } else { VERSION }
-}
 
 /// Returns the lines that carry the text of some properties.
 pub(super) fn lines(properties: &Properties) -> impl Iterator<Item = String> {
@@ -19,26 +12,27 @@ pub(super) fn lines(properties: &Properties) -> impl Iterator<Item = String> {
 }
 
 /// Parses the properties of a scenario whose version is in line `first`.
-pub(super) fn parse(text: &str, first: usize, version: &str) -> Result<Properties, ScenarioError> {
+pub(super) fn parse(
+    text: &str,
+    first: usize,
+    version: Version,
+) -> Result<Properties, ScenarioError> {
     let fail = |line, reason| Err(ScenarioError { line, reason });
     let carried = (1..).zip(text.lines()).filter_map(|(number, line)| {
         unquoted(line).map(|rest| (number, line.len() - rest.len(), rest))
     });
     let carried: Vec<(usize, usize, &str)> = carried.collect();
     let last = match (version, carried.last()) {
-        (VERSION | VERSION_WITH_CALM | VERSION_WITH_SAFEGUARDS, None) => {
-            return Ok(Properties::default());
+        (Version::Properties, None) => {
+            let expected = "expected properties in lines that begin with `>`";
+            return fail(first, format!("{version}; {expected}, or {}", Version::Actions));
         }
-        (VERSION, Some(_)) => {
-            let reason = format!("a property; expected {VERSION_WITH_PROPERTIES} in line {first}");
+        (_, None) => return Ok(Properties::default()),
+        (Version::Actions, Some(_)) => {
+            let reason = format!("a property; expected {} in line {first}", Version::Properties);
             return fail(carried[0].0, reason);
         }
-        (VERSION_WITH_PROPERTIES | VERSION_WITH_CALM | VERSION_WITH_SAFEGUARDS, Some(last)) => last,
-        (VERSION_WITH_PROPERTIES, None) => {
-            let expected = "expected properties in lines that begin with `>`";
-            return fail(first, format!("{version}; {expected}, or {VERSION}"));
-        }
-        _ => return fail(first, format!("{version}; expected {VERSION}, 2, 3 or 4")),
+        (_, Some(last)) => last,
     };
     let text: String = carried.iter().flat_map(|(_, _, line)| [line, "\n"]).collect();
     Properties::parse(&text).or_else(|refused| match refused {
@@ -59,11 +53,12 @@ pub(super) fn parse(text: &str, first: usize, version: &str) -> Result<Propertie
 pub fn carrying(scenario: &str, properties: &Properties) -> String {
     let is_known = |name: &str| {
         // Before version 3, only a property of the user has this name.
-        let allows_calm =
-            |line| [VERSION_WITH_CALM, VERSION_WITH_SAFEGUARDS].contains(&script_of(line).as_str());
+        let allows_calm = |line| Version::of_line(&script_of(line)) >= Some(Version::Calm);
         let is_own = name == CONVERGENCE && !scenario.lines().any(allows_calm);
         properties.contains(name) || (!is_own && crate::property_names().any(|known| known == name))
     };
+    let has_text = properties.text().is_some();
+    let early_version = if has_text { Version::Properties } else { Version::Actions }.to_string();
     let had_properties = scenario.lines().any(|line| unquoted(line).is_some());
     let (mut out, mut missing) = (String::new(), lines(properties));
     let mut add = |line: &str| out.extend([line, "\n"]);
@@ -73,8 +68,8 @@ pub fn carrying(scenario: &str, properties: &Properties) -> String {
         if script == END {
             missing.by_ref().for_each(|line| add(&line));
         }
-        add(match script.as_str() {
-            VERSION | VERSION_WITH_PROPERTIES => version(properties),
+        add(match Version::of_line(&script) {
+            Some(Version::Actions | Version::Properties) => &early_version,
             _ if unquoted(line).is_some() || expected.is_some_and(|name| !is_known(name)) => "",
             _ => line,
         });

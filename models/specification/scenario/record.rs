@@ -7,6 +7,7 @@
 use super::checked_cluster::CheckedCluster;
 use super::describe::{describe, mark_changed_parts};
 use super::replay::{Performed, Replay, all_actions};
+use super::version::Version;
 use super::{END, Scenario, ScenarioError, script_of};
 use super::{abridged, carried};
 use crate::assertions::ASSERTIONS;
@@ -240,7 +241,8 @@ fn write_script(
     violated: Option<&str>,
     properties: &Properties,
 ) -> String {
-    let first = [carried::version(properties).to_owned(), setup.to_string()];
+    let version = Version::needed(setup, properties.text().is_some(), None);
+    let first = [version.to_string(), setup.to_string()];
     let heading = first.into_iter().chain(carried::lines(properties));
     let actions = actions.iter().map(Action::to_string);
     let violated = violated.map(|property| format!("expect violated {property}"));

@@ -6,7 +6,8 @@ use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::count;
 use crate::cli::shell::values::{self, one_of};
 use clap::{ArgMatches, Command, FromArgMatches};
-use quorate_cluster::NetworkKind;
+use quorate_cluster::{NetworkKind, Setup};
+use quorate_core::Configuration;
 use quorate_models::{BOUNDS, Bound, Bounds, Domain};
 
 /// The value of `--leader-timeouts` that means `yes`, and also assumes ordered timers.
@@ -49,7 +50,7 @@ impl BoundOptions {
             .fold(line.clone(), |line, (bound, _)| line.without(&format!("--{}", bound.flag)))
     }
 
-    /// Rejects `--duplicates` in a network that would ignore it.
+    /// Rejects `--duplicates` in a network that would ignore it, and learners without a server.
     pub(crate) fn must_take_effect(
         &self,
         bounds: &Bounds,
@@ -59,6 +60,21 @@ impl BoundOptions {
             return Err(Failure::usage(format_args!(
                 "--duplicates; expected 0 in the network of facts, which repeats any message; try {}",
                 line.with("--network", "in-flight")
+            )));
+        }
+
+        let Setup { voters, learners, .. } = bounds.setup();
+        if learners < bounds.learners {
+            let needed = voters + bounds.learners;
+            let remedy = if usize::from(needed) <= Configuration::MAX_VOTERS {
+                line.with("--servers", &needed.to_string())
+            } else {
+                line.with("--learners", &learners.to_string())
+            };
+            return Err(Failure::usage(format_args!(
+                "--learners {}; expected at most {learners} beside {}; try {remedy}",
+                bounds.learners,
+                count(voters.into(), "voter")
             )));
         }
         Ok(())

@@ -26,6 +26,9 @@ fn in_short(bounds: &Bounds) -> String {
     if voters < bounds.servers {
         parts.push(format!("initial voters {voters}"));
     }
+    if bounds.learners > 0 {
+        parts.push(format!("initial learners {}", bounds.learners));
+    }
     parts.push(format!("terms to {}", bounds.max_term));
     parts.push(format!("logs to {}", bounds.max_log));
 
@@ -83,16 +86,6 @@ pub(crate) fn repeated_rows(contradictions: &[Contradiction], width: usize) -> S
         labelled("repeated", width, &format!("{}, because {found}", found.fallback()))
     };
     contradictions.iter().map(row).collect()
-}
-
-/// Says `why` the story of a model no longer replays, and how to update it.
-pub(crate) fn outdated_story(story: &str, why: &str) -> String {
-    format!(
-        "tests/scenarios/{story}.txt must show that the model is not vacuous, and fails: {why}. Edit it \
-         until it is a run of your core. You may delete its lines that begin with `|`, which only \
-         record states. If your variant cannot reach a goal, remove that goal from the model in \
-         models/checker/named/list.rs."
-    )
 }
 
 /// Returns the command of a stopped covering search with the network of facts, unless it has it.

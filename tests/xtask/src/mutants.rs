@@ -43,7 +43,7 @@ use patch::{END_TO_END_ONLY, EndToEndExpected, Expected, Patch};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::{Command, Output};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tree::{Tree, copy_build};
 use verdict::{Pass, Verdict};
 
@@ -170,7 +170,8 @@ pub(crate) fn judge_sample() -> Tally {
     Tally::of(edits::SAMPLE, judged.map(drop))
 }
 
-/// Lets the command judge all unsafe edits, all harmful mutations, and all variants.
+/// Lets the command judge all unsafe edits, all mutations that harm clients or get stuck, and all
+/// variants.
 pub(crate) fn judge_all(passed: &Passed) -> Tally {
     try_judge_all(passed).unwrap_or_else(|problem| Tally::failure(&problem))
 }
@@ -199,13 +200,33 @@ fn try_judge_all(passed: &Passed) -> Result<Tally, String> {
                     Tally::of(&part, time.map(|time| times.push((time, patch.name.as_str()))))
                 }));
             } else if folder == VARIANTS && edits::is_safe(patch) {
-                let judged = || runner.judge(Some(patch), |judge| judge.finds_nothing(unit));
-                tally.add(passed.or_run(&part, || Tally::of(&part, judged())));
+                tally.add(judge_safe_variant(&runner, patch, unit, passed));
+            } else if folder == FOLDER && edits::is_stuck(patch) {
+                tally.add(passed.or_run(&part, || {
+                    let time = runner.judge(Some(patch), |judge| judge.finds_it_stuck());
+                    Tally::of(&part, time.map(|time| times.push((time, patch.name.as_str()))))
+                }));
+            } else if let Some(why) = &patch.only_delays {
+                println!("== edit {} only delays, so the gate may pass it: {why}", patch.name);
             }
         }
         println!("== edits of {folder}: {}", edits::summary(times));
     }
     Ok(tally)
+}
+
+/// Requires that a safe variant passes the gate, and that further rounds do not refute it.
+fn judge_safe_variant(runner: &Runner, variant: &Patch, unit: Duration, passed: &Passed) -> Tally {
+    let judge = |part: &str, work: &dyn Fn(&Judge<'_>) -> Result<(), String>| {
+        let part = format!("edits: {}{part}", variant.name);
+        passed.or_run(&part, || Tally::of(&part, runner.judge(Some(variant), work)))
+    };
+    let mut tally = judge("", &|judge| judge.finds_nothing(variant, unit));
+    tally.add(judge(", one round", &|judge| judge.passes_one_round(variant)));
+    if variant.name == edits::PASSES_THE_WHOLE_GATE {
+        tally.add(judge(", whole gate", &|judge| judge.passes_the_gate()));
+    }
+    tally
 }
 
 /// Reads the mutations, the variants and the unsafe edits.

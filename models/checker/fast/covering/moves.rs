@@ -115,8 +115,9 @@ impl<'a> Moves<'a> {
             self.add(state, Move { action, effect, price });
         }
 
-        // A stay can send a message that no supply has, whose arrival is then tried too.
-        while !self.untried.is_empty() {
+        // A stay can send a message that no supply has, whose arrival is then tried too. An
+        // edited core may answer each message with a new one, so the loop obeys the limits.
+        while !self.untried.is_empty() && steps.status.may_continue() {
             for bit in self.untried.drain(..) {
                 let message = self.messages[bit - self.budgets.units].message();
                 let step = steps.step(state, steps.deliver(message));

@@ -139,6 +139,9 @@ impl FastModel {
             while let Some(growing) = steps.iter().position(|(_, next)| {
                 next.covers(tree.state(index)) && !tree.state(index).covers(next)
             }) {
+                if !may_continue() {
+                    return None;
+                }
                 index = tree.add(index, steps.swap_remove(growing));
                 steps = self.live_successors(tree.state(index));
             }

@@ -82,6 +82,7 @@ fn with_options(arguments: &CheckArguments, resolved: &Resolved, custom: &Proper
     for (flag, is_given) in [
         (" --plain", resolved.mode == Mode::Plain),
         (" --recovery no", arguments.recovery == Some(false)),
+        (" --minority-down no", !resolved.minority_down),
         (" --formulas", arguments.formulas),
         (" --validate", arguments.validate),
     ] {

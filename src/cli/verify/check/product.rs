@@ -6,7 +6,7 @@
 use crate::cli::report::invariants;
 use crate::cli::report::not_seen::excluded_by;
 use crate::cli::report::search::{self, WIDTH, line};
-use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::invocation::{QUORATE, gate};
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{grouped, memory, seconds, wrapped};
 use crate::cli::verify::check::finished::Finished;
@@ -72,6 +72,13 @@ impl Finished<'_> {
                     format!("INCOMPLETE: stopped by {reason}; no violation in {groups} groups");
                 (text, Colour::Yellow)
             }
+            (Verdict::Vacuous, _) if product.story_error.is_none() => {
+                let missing = self.outcome.report.missing.join(", ");
+                (
+                    format!("VACUOUS: no violation, but the model never reached {missing}"),
+                    Colour::Red,
+                )
+            }
             (Verdict::Vacuous, _) => {
                 let story = self.outcome.report.missing.join(", ");
                 let text =
@@ -120,7 +127,10 @@ impl Finished<'_> {
             (Some(story), _) => {
                 format!("none are searched; the story {story} stays within these bounds")
             }
-            (None, Some(why)) => search::outdated_story(self.outcome.report.missing[0], why),
+            (None, Some(why)) => outdated_story(self.outcome.report.missing[0], why),
+            (None, None) if product.has_searched_goals => {
+                "exact searches reach all that are required, within these bounds".to_owned()
+            }
             (None, None) => "none are searched".to_owned(),
         };
         line("groups", &format!("{groups}; {reach}"))
@@ -145,7 +155,10 @@ impl Finished<'_> {
         let report = &self.outcome.report;
         let covering = self.line.with("--search", "covering").to_string();
         match report.verdict {
-            Verdict::Vacuous => vec![format!("{QUORATE} replay {}", report.missing.join(" "))],
+            Verdict::Vacuous if product.story_error.is_some() => {
+                vec![format!("{QUORATE} replay {}", report.missing.join(" "))]
+            }
+            Verdict::Vacuous => vec![gate()],
             // The lifted bounds can have infinitely many groups. A model that is made for this
             // search has them already.
             Verdict::Incomplete(
@@ -191,4 +204,14 @@ fn changed(recorded: ProductCounts, found: ProductCounts) -> String {
     }
     let [recorded, found] = [recorded.members, found.members].map(grouped);
     format!("{recorded} members of groups are recorded, not {found}")
+}
+
+/// Says `why` the story of a model no longer replays, and how to update it.
+fn outdated_story(story: &str, why: &str) -> String {
+    format!(
+        "tests/scenarios/{story}.txt must show that the model is not vacuous, and fails: {why}. Edit it \
+         until it is a run of your core. You may delete its lines that begin with `|`, which only \
+         record states. If your variant cannot reach a goal, remove that goal from the model in \
+         models/checker/named/list.rs."
+    )
 }

@@ -35,11 +35,7 @@ fn verdict(judgement: &Judgement) -> String {
 
     let searches = judgement.records.iter().filter(|record| record.check.as_search().is_some());
     let exhausted = searches.filter(|record| record.outcome.ending.is_pass()).count();
-    let word = match judgement.verdict {
-        GateVerdict::Passed => "PASSED",
-        GateVerdict::Unserved(_) => "VACUOUS",
-        _ => "INCOMPLETE",
-    };
+    let word = if judgement.verdict == GateVerdict::Passed { "PASSED" } else { "INCOMPLETE" };
     format!("{word}: no violation found; the gate has exhausted {exhausted} models")
 }
 

@@ -186,7 +186,7 @@ fn checks_of_liveness(custom: &Properties) -> [Estimated; 5] {
 mod tests {
     use super::{Check, Job, NAMED, Properties, left_out};
     use crate::cli::verify::gate::commands::must_round_trip;
-    use quorate_gate::checks::{Budget, Context, Work};
+    use quorate_gate::checks::{Budget, Context};
     use quorate_models::Stopper;
     use std::time::Duration;
 
@@ -227,8 +227,7 @@ mod tests {
         let custom = Properties::parse(READS_LOGS).expect("a formula");
         let mut check =
             checks(&custom).into_iter().find(|check| check.name == "live-small").unwrap();
-        let Work::Search(search) = &mut check.work else { panic!("no search") };
-        search.bounds.servers = 1;
+        check.adapt_search(|search| search.bounds.servers = 1);
 
         let budget = Budget::begin(Duration::MAX, Stopper::default());
         let outcome = check.run(&custom, &Context::new(&budget, 1, &|_| {}));

@@ -59,6 +59,9 @@ pub(in crate::cli::verify) fn arguments_of(search: &Search) -> String {
         }
     }
 
+    if !search.minority_down {
+        arguments.push_str(" --minority-down no");
+    }
     if let Some(calm) = search.convergence {
         let faults = calm.fault_names();
         let faults = if faults.is_empty() { "none".to_owned() } else { faults.join(",") };
@@ -120,7 +123,16 @@ pub(in crate::cli::verify) fn must_round_trip(search: &Search) {
 
 #[test]
 fn the_command_of_each_model_runs_the_search_of_the_gate() {
-    for record in quorate_gate::Gate::default().models() {
+    use quorate_gate::{Gate, LeftOut};
+
+    let weaker = ["no-pre-vote", "minority-down", "convergence"]
+        .map(|name| LeftOut::default().with(name).unwrap());
+    let mut records = Gate::default().models();
+    for left_out in weaker {
+        let models = Gate::default().leave_out(left_out).models();
+        records.extend(models.into_iter().filter(|record| record.is_liveness));
+    }
+    for record in records {
         must_round_trip(record.check.as_search().expect("a model is searched"));
     }
 }

@@ -45,11 +45,14 @@ pub(crate) fn run(arguments: &GateArguments, line: &CommandLine) -> Result<Exit,
 
     let formulas = &Formulas { properties, options: arguments.invariants.option() };
     let judgement = &judge(arguments, formulas)?;
-    let mut rows = Vec::from_iter(judgement.records.iter().map(|record| row(record, formulas)));
+    let mut rows =
+        Vec::from_iter(judgement.records.iter().map(|record| row(record, arguments, formulas)));
     rows.extend(Row::unchecked(judgement.properties.unchecked()));
 
     let report = Report { arguments, line, judgement };
-    rows.extend(report.unserved());
+    if let Some(violated) = rows.iter_mut().find(|row| row.property().is_some()) {
+        violated.details += &report.meaning_of_violation();
+    }
     let (verdict, colour) = report.verdict();
     if arguments.verbose {
         print("\n")?;
@@ -88,7 +91,7 @@ fn judge(arguments: &GateArguments, formulas: &Formulas) -> Result<Judgement, Fa
             (Event::Progress(progress), _) => line.show(&progress),
             (Event::Ended(record), Some(table)) => {
                 line.end();
-                table.add(&row(record, formulas))?;
+                table.add(&row(record, arguments, formulas))?;
             }
             // A broken rule is worth knowing long before the verdict.
             (Event::OwnRules(rules), _) if arguments.verbose || rules.broken.is_some() => {
@@ -111,8 +114,13 @@ fn judge(arguments: &GateArguments, formulas: &Formulas) -> Result<Judgement, Fa
     printed.map(|()| judgement)
 }
 
-fn row(record: &Record, formulas: &Formulas) -> Row {
-    rows::row(&record.check, &record.outcome, formulas, Reporter::Gate)
+fn row(record: &Record, arguments: &GateArguments, formulas: &Formulas) -> Row {
+    rows::row(
+        &record.check,
+        &record.outcome,
+        formulas,
+        Reporter::Gate { is_verbose: arguments.verbose },
+    )
 }
 
 /// Returns the rows that GitHub annotates. Hundreds of checks may be vacuous or unfinished, so each

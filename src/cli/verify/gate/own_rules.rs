@@ -7,6 +7,7 @@ use crate::cli::shell::text::count;
 use quorate_gate::checks::Discovery;
 use quorate_gate::{Finding, OwnRules};
 use quorate_specification::Violation;
+use quorate_specification::recovery::RECOVERABILITY;
 
 /// Returns the row, without the command that shows a broken rule.
 pub(super) fn row(rules: &OwnRules) -> String {
@@ -26,6 +27,10 @@ fn broken(finding: &Finding) -> String {
         Discovery::Step(_) => format!(
             "The proof's invariant does not cover the edit. From a generated state, which need not \
              be reachable, it breaks {property}: {why}"
+        ),
+        _ if *property == RECOVERABILITY => format!(
+            "A run leaves the cluster stuck. This is probably a bug, unless the cause is what \
+             --leave-out names. It breaks {property}: {why}"
         ),
         Discovery::Search(_) | Discovery::Episode(..) => format!(
             "The edit leaves the protocol that quorate proves, which is stricter than the thesis. \

@@ -98,6 +98,8 @@ fn phase_in_words(phase: Phase, rounds: u32) -> String {
     match phase {
         Phase::FirstSimulation => "a short simulation".to_owned(),
         Phase::OwnRulesInSteps => "Raft's own rules in single steps".to_owned(),
+        Phase::BasicLiveness => "liveness without features".to_owned(),
+        Phase::Liveness => "liveness with features".to_owned(),
         Phase::Round(round) => format!("round {round} of {rounds}"),
         Phase::Promised => "small-cluster and the large pairs".to_owned(),
         Phase::OwnRulesInRuns => "Raft's own rules in short runs".to_owned(),

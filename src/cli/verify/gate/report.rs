@@ -3,16 +3,14 @@
 use super::arguments::GateArguments;
 use super::own_rules;
 use crate::cli::report::invariants;
-use crate::cli::report::results::row::{Row, Status};
-use crate::cli::report::search::{line, next, outdated_story};
+use crate::cli::report::search::{line, next};
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Exit;
-use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::Colour;
 use crate::cli::shell::text::{count, grouped, seconds};
 use quorate_gate::checks::Work;
 use quorate_gate::searches_at_once;
-use quorate_gate::{Absence, Duty, Ending, Gap, Gate, GateVerdict, Judgement, Record};
+use quorate_gate::{Duty, Ending, Gap, Gate, GateVerdict, Judgement, Record, WeakerGate};
 use quorate_models::StopReason;
 use quorate_specification::custom::EVALUATION;
 
@@ -21,7 +19,7 @@ const MAX_NAMES: usize = 5;
 
 /// What no check of the gate can show.
 const NOT_SEEN: &str = "a bug that needs more servers, terms, entries or features than these models \
-    have, unless a random run hits it; a cluster that is stuck; clocks, threads, files and sockets";
+    have, unless a random run hits it; delays; clocks, threads, files and sockets";
 
 /// The step after a gate without a violation.
 const PROOF: &str =
@@ -39,7 +37,7 @@ impl Report<'_> {
         match self.judgement.verdict {
             GateVerdict::Passed => Exit::Holds,
             GateVerdict::Violated(EVALUATION) => Exit::BadData,
-            GateVerdict::Violated(_) | GateVerdict::Unserved(_) => Exit::Violated,
+            GateVerdict::Violated(_) => Exit::Violated,
             GateVerdict::Incomplete(_) if self.is_excused() => Exit::Holds,
             GateVerdict::Incomplete(_) => Exit::Incomplete,
         }
@@ -65,7 +63,7 @@ impl Report<'_> {
         let Judgement { verdict, properties, elapsed, .. } = self.judgement;
         let protocol = invariants::checked_protocol(properties);
         let mut found = format!("no violation found{protocol} in {}", seconds(*elapsed));
-        if !properties.is_empty() && !self.arguments.no_exhaust {
+        if !properties.is_empty() && self.promises_small_cluster() {
             found.push_str("; small-cluster gets only the built-in properties");
         }
 
@@ -78,7 +76,6 @@ impl Report<'_> {
             GateVerdict::Violated(property) => {
                 (format!("VIOLATED {property}{protocol}"), Colour::Red)
             }
-            GateVerdict::Unserved(services) => (unserved(services), Colour::Red),
             GateVerdict::Incomplete(gaps) => {
                 let gaps = Vec::from_iter(gaps.iter().map(|gap| gap_in_words(*gap))).join(", and ");
                 let excuse = if self.is_excused() { ", which --allow-timeout accepts" } else { "" };
@@ -90,20 +87,33 @@ impl Report<'_> {
     /// Returns what the options have left out, after a space. For the whole gate, it is empty.
     fn left_out(&self) -> String {
         let mut parts = Vec::new();
+        let left_out = self.arguments.left_out();
+        if !left_out.names().is_empty() {
+            parts.push(format!(" without {}", left_out.names().join(", ")));
+        }
         if self.arguments.rounds < Gate::ROUNDS {
             parts.push(format!(" with only {} of {} rounds", self.arguments.rounds, Gate::ROUNDS));
         }
         if self.arguments.no_exhaust {
             parts.push(" without small-cluster and the large pairs of features".to_owned());
+        } else if !self.promises_small_cluster() {
+            parts.push(" without small-cluster".to_owned());
         }
         parts.join(", and")
     }
 
-    /// Returns the failure of a core that serves no client.
-    pub(super) fn unserved(&self) -> Option<Row> {
-        let GateVerdict::Unserved(services) = &self.judgement.verdict else { return None };
-        let details = format!("{}\n{}", unserved(services), next(&[format!("{QUORATE} explore")]));
-        Some(Row::new("progress", Status::Vacuous { is_failure: true }, details))
+    /// Returns the rows that follow a violation of liveness. Any other violation has none.
+    pub(super) fn meaning_of_violation(&self) -> String {
+        if !self.judgement.is_stuck() {
+            return String::new();
+        }
+        let mut text = "A client can wait forever. This is probably a bug.".to_owned();
+        if let Some(WeakerGate { left_out, .. }) = &self.judgement.weaker {
+            text += &format!(
+                " Only if your variant gives up this progress on purpose, use --leave-out {left_out}."
+            );
+        }
+        line("meaning", &text)
     }
 
     /// Returns the rows that follow a verdict without a violation.
@@ -113,6 +123,7 @@ impl Report<'_> {
         commands.extend(own_rules::command(own_rules));
 
         line("exhausted", &self.exhausted())
+            + &line("liveness", &self.liveness())
             + &line("simulated", &self.simulated())
             + &self.unfinished()
             + &invariants::rows(properties)
@@ -127,23 +138,45 @@ impl Report<'_> {
     }
 
     fn exhausted(&self) -> String {
-        let has_passed = |record: &Record| record.outcome.ending.is_pass();
-        let exhausted =
-            self.records(|record| record.check.as_search().is_some() && has_passed(record));
-        if exhausted.is_empty() {
-            return "no model".to_owned();
+        let searches =
+            self.records(|record| record.check.as_search().is_some() && !record.is_liveness);
+        let models = match passed(&searches) {
+            0 => return "no model".to_owned(),
+            number => format!("{}, in every order of events", count(number, "small model")),
+        };
+        if self.arguments.no_exhaust {
+            return models;
         }
-        let models = format!("{}, in every order of events", count(exhausted.len(), "small model"));
 
-        let promised = self.records(|record| record.duty == Duty::Promised);
-        let kept = promised.iter().filter(|record| has_passed(record)).count();
-        let promise = "each feature of Raft and each pair of features on three servers, and \
-                       small-cluster, the model of the servers in src/thin";
-        match promised.len() {
-            0 => models,
-            all if kept == all => format!("{models}. They include {promise}"),
-            all => format!("{models}, but only {kept} of the {all} that a pass needs: {promise}"),
+        let promised = self.records(|record| record.duty == Duty::Promised && !record.is_liveness);
+        let has_all_features = self.arguments.left_out().names().is_empty();
+        let others = if has_all_features { "" } else { " that is not left out," };
+        let mut promise =
+            format!("each feature of Raft{others} and each pair of them on three servers");
+        if self.promises_small_cluster() {
+            promise += ", and small-cluster, the model of the servers in src/thin";
         }
+        match (passed(&promised), promised.len()) {
+            (kept, all) if kept == all => format!("{models}. They include {promise}"),
+            (kept, all) => {
+                format!("{models}, but only {kept} of the {all} that a pass needs: {promise}")
+            }
+        }
+    }
+
+    fn promises_small_cluster(&self) -> bool {
+        let is_it =
+            |record: &Record| record.name() == "small-cluster" && record.duty == Duty::Promised;
+        self.judgement.records.iter().any(is_it)
+    }
+
+    fn liveness(&self) -> String {
+        let checks = self.records(|record| record.is_liveness);
+        let models = match (passed(&checks), checks.len()) {
+            (kept, all) if kept == all => count(all, "smaller model"),
+            (kept, all) => format!("only {kept} of {all} smaller models"),
+        };
+        format!("the cluster works again once faults end, from every state of {models}")
     }
 
     fn simulated(&self) -> String {
@@ -175,19 +208,11 @@ impl Report<'_> {
             let text = format!("{}; in each, a feature never happened", names(&vacuous));
             out.push_str(&line("not tested", &text));
         }
-        for record in vacuous {
-            if let Ending::Vacuous(Absence::Story(story, why)) = &record.outcome.ending {
-                out.push_str(&line("story", &outdated_story(story, why)));
-            }
-        }
 
-        let undecided =
-            self.judgement.records.iter().find_map(|record| match &record.outcome.ending {
-                Ending::Undecided(why) => {
-                    Some(line("no verdict", &format!("{}: {why}", record.name())))
-                }
-                _ => None,
-            });
+        let undecided = self.judgement.records.iter().find_map(|record| {
+            let why = record.outcome.ending.why_undecided()?;
+            Some(line("no verdict", &format!("{}: {why}", record.name())))
+        });
         out + &undecided.unwrap_or_default()
     }
 
@@ -205,12 +230,17 @@ impl Report<'_> {
             lines.push(line.with("--threads", "1"));
         }
 
-        // A variant that is too large, or that lacks a feature, can pass the rounds that have ended.
-        let can_pass_less = self.is_incomplete() && !self.has_gap(Gap::Unchecked);
-        if can_pass_less && judgement.finished_rounds > 0 {
-            let rounds = judgement.finished_rounds.to_string();
-            let line = line.without_flag("--longer").with_flag("--no-exhaust");
-            lines.push(line.with("--rounds", &rounds));
+        // A variant may lack a feature, or be too large for the promised models.
+        if let Some(WeakerGate { left_out, only_rounds, .. }) = &judgement.weaker {
+            let mut line = line.clone();
+            if *left_out != arguments.left_out() {
+                line = line.with("--leave-out", &left_out.to_string());
+            }
+            if let Some(rounds) = only_rounds {
+                line = line.without_flag("--longer").with_flag("--no-exhaust");
+                line = line.with("--rounds", &rounds.to_string());
+            }
+            lines.push(line);
         }
         lines.iter().map(CommandLine::to_string).collect()
     }
@@ -227,8 +257,8 @@ const fn gap_in_words(gap: Gap) -> &'static str {
     }
 }
 
-fn unserved(services: &[&str]) -> String {
-    format!("VACUOUS: within these bounds, no run has {}", services.join(", or "))
+fn passed(records: &[&Record]) -> usize {
+    records.iter().filter(|record| record.outcome.ending.is_pass()).count()
 }
 
 /// Names the first few of some checks.

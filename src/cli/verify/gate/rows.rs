@@ -6,6 +6,7 @@ use crate::cli::report::results::row::{Row, Status};
 use crate::cli::report::search::{changed_count, line, meaning_of_changed_count, next};
 use crate::cli::report::{diagram, invariants};
 use crate::cli::shell::invocation::{QUORATE, gate};
+use crate::cli::verify::check::liveness;
 use crate::cli::verify::inductive::render::trace;
 use quorate_gate::checks::{Check, Discovery};
 use quorate_gate::{Absence, Ending, Finding, Outcome};
@@ -18,7 +19,7 @@ use quorate_specification::{Scenario, Violation};
 pub(in crate::cli::verify) enum Reporter {
     /// It draws a run as a diagram. A vacuous check is incomplete, because a variant may lack a
     /// feature on purpose.
-    Gate,
+    Gate { is_verbose: bool },
     /// It prints a run as a scenario. A vacuous check has failed, and a repeated search is news.
     Ci,
 }
@@ -52,7 +53,9 @@ pub(in crate::cli::verify) fn row(
             Row::new(name, Status::CountChanged, details)
         }
         Ending::Stopped(reason) => Row::stopped(name, *reason),
-        Ending::Undecided(why) => Row::new(name, Status::Undecided, why.clone()),
+        ending @ (Ending::Undecided(_) | Ending::UnknownParts(_)) => {
+            Row::new(name, Status::Undecided, ending.why_undecided().unwrap_or_default())
+        }
         Ending::NotRun(why) => Row::not_run(name, *why),
     };
 
@@ -68,7 +71,6 @@ pub(in crate::cli::verify) fn row(
 fn absence_in_words(absence: &Absence) -> String {
     match absence {
         Absence::Events(missing) => format!("never happened: {}", missing.join(", ")),
-        Absence::Story(story, _) => format!("the story {story} no longer replays"),
         Absence::States => "no generated state satisfies the invariant".to_owned(),
     }
 }
@@ -76,10 +78,12 @@ fn absence_in_words(absence: &Absence) -> String {
 fn violated(check: &Check, finding: &Finding, formulas: &Formulas, reporter: Reporter) -> Row {
     let Finding { violation, script, discovery, .. } = finding;
     let diagram = match (reporter, discovery) {
-        (Reporter::Gate, Discovery::Search(found)) => {
-            Some(diagram::of_counterexample(found, false))
+        (Reporter::Gate { is_verbose }, Discovery::Search(found)) => {
+            let diagram = diagram::of_counterexample(found, false);
+            let is_whole = is_verbose || liveness::shape(found).is_none();
+            Some(if is_whole { diagram } else { liveness::abridged(diagram) })
         }
-        (Reporter::Gate, Discovery::Episode(_, minimal)) => {
+        (Reporter::Gate { .. }, Discovery::Episode(_, minimal)) => {
             Some(readable_diagram(minimal, script).unwrap_or_default())
         }
         (Reporter::Ci, _) | (_, Discovery::Step(_)) => None,
@@ -91,6 +95,9 @@ fn violated(check: &Check, finding: &Finding, formulas: &Formulas, reporter: Rep
         // A diagram does not show the parameters, on which a bug may depend.
         let setting = script.lines().find_map(|line| line.strip_prefix("setting "));
         details.extend(setting.map(|setting| line("setting", setting)));
+    }
+    if let (Some(_), Discovery::Search(found)) = (&diagram, discovery) {
+        details.extend(liveness::shape(found).map(|shape| line("run", &shape)));
     }
     if let Discovery::Episode(failure, minimal) = discovery {
         details.push_str(&line("found", &found_in_words(failure, minimal)));
@@ -176,7 +183,9 @@ mod tests {
             };
             let outcome = check.run(&properties, &Context::new(&budget, 1, &interrupt));
 
-            let details = row(&check, &outcome, &Formulas::default(), Reporter::Gate).details;
+            let details =
+                row(&check, &outcome, &Formulas::default(), Reporter::Gate { is_verbose: false })
+                    .details;
             assert!(details.contains("\n  setting    servers=3 "), "{details}");
             assert_eq!(details.contains("before it was stopped"), is_interrupted, "{details}");
         }

@@ -5,8 +5,8 @@ use super::question::{Answer, Continuation, Origin, Question};
 use super::space::Space;
 use super::start::Start;
 use crate::cli::shell::exit::{Exit, Failure};
-use quorate_models::{Counterexample, InitialState};
-use quorate_specification::{Violation, continued};
+use quorate_models::{Counterexample, InitialState, why_endless};
+use quorate_specification::{ASSERTIONS, Violation, continued};
 
 /// The comment above the actions that come before the search.
 const BEFORE_SEARCH: &str = "These steps come first in every run within the bounds.";
@@ -31,6 +31,12 @@ pub(super) fn search(question: &Question<'_>, start: &Start) -> Result<Answer, F
         && let Some(action) = cluster.due_action(space.bounds.sync, space.bounds.snapshots)
     {
         ending = question.perform(&start.setup, &mut cluster, &action);
+        let due = cluster.due_action(space.bounds.sync, space.bounds.snapshots);
+        if ending.is_none()
+            && let Some(why) = why_endless(&action, due.as_ref(), opening.len())
+        {
+            ending = Some(Violation { property: ASSERTIONS, why });
+        }
         opening.push(action);
     }
     if let Some(ending) = ending {

@@ -109,9 +109,7 @@ fn end_of(scenario: &Scenario, name: &str) -> Result<Cluster, String> {
     let run = replay(scenario).map_err(|error| error.to_string())?;
     if let Some(violation) = &run.violation {
         if scenario.properties().contains(violation.property) {
-            let calm = scenario.calm();
-            let version =
-                calm.map_or("scenario version=1", |calm| calm.safeguards.scenario_version());
+            let version = &scenario.clone().with_properties(Default::default()).heading()[0];
             return Err(format!(
                 "the scenario violates its own property {}; to continue it, delete the lines that \
                  begin with `>` or `expect violated`, and write `{version}`",

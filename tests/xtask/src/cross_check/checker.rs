@@ -60,8 +60,14 @@ const SELECTION: [&str; 3] = [
 const INPUTS: [&str; 4] = ["src/core", "models/cluster", "models/checker", "models/specification"];
 
 /// The packages that do no work in a search.
-const UNOPTIMISED: [&str; 6] =
-    ["quorate", "quorate-audit", "quorate-explorer", "quorate-gate", "quorate-proofs", "quorate-trace"];
+const UNOPTIMISED: [&str; 6] = [
+    "quorate",
+    "quorate-audit",
+    "quorate-explorer",
+    "quorate-gate",
+    "quorate-proofs",
+    "quorate-trace",
+];
 
 /// What the searches say about a mutant. Only the first kind refutes it: the proof does not cover
 /// termination, nor the assertions of the checker and of functions that it does not read.

@@ -1,7 +1,8 @@
 //! The steps `gate` and `edits`: test that `quorate gate` judges the core and its edits rightly.
 //!
 //! The command gets no hint from the header of a patch. It must refute each patch that is known to
-//! harm clients, with a command that repeats the violation. It must not refute a safe variant.
+//! harm clients or to leave a cluster stuck, with a command that repeats the violation. A safe
+//! variant must pass one round and the checks of liveness, with the options that its header names.
 //!
 //! The step `edits` also prints the time to each verdict.
 
@@ -26,12 +27,29 @@ const JUDGE: &str = "gate --threads 1";
 /// The whole gate. Other steps share the cores, so the budget is larger.
 const GATE: &str = "gate --budget 1h";
 
+/// The weakest gate that checks liveness.
+const ONE_ROUND: &str = "gate --rounds 1 --no-exhaust --budget 1h";
+
+/// The file for a run that gets stuck, in the copy of the source tree.
+const STUCK_RUN: &str = "stuck.txt";
+
 /// The mutation that no round refutes, but the search of `small-cluster` after them.
 const BEYOND_THE_ROUNDS: &str = "trust_the_log_of_the_last_leader";
 
-/// The budget for a safe variant, in units. Rounds could take hours if each duplicate of a message
-/// leads to a new state, as with `follower_reads`.
-const SAFE_UNITS: u32 = 15;
+/// The budget for a safe variant, in units: 15 for the rounds, and 10 for the checks of liveness.
+/// Rounds could take hours if each duplicate of a message leads to a new state, as with
+/// `follower_reads`.
+const SAFE_UNITS: u32 = 25;
+
+/// The variant that must pass the whole gate, although it needs other messages than the core.
+pub(super) const PASSES_THE_WHOLE_GATE: &str = "follower_commits_durable_entries";
+
+/// The properties and goals by which a mutation's own check reports a lack of progress.
+const LIVENESS: [&str; 5] =
+    ["Recoverability", "Convergence", "TransferCompletes", "RequestsKept", "noop_committed"];
+
+/// The mutations that leave a cluster stuck, although their own check reports another property.
+const STUCK_BEYOND_THEIR_CHECK: [&str; 0] = [];
 
 /// The mutations that harm clients, although their header has no end-to-end check that shows it. The
 /// harm lies beyond the bounds of their check, or that check selects one property.
@@ -52,6 +70,16 @@ pub(super) fn is_harmful(patch: &Patch) -> bool {
     matches!(expected, Some(EndToEndExpected::Killed(_)))
         || (checks_only_harm && matches!(patch.expected, Expected::Killed(_)))
         || HARMFUL_BEYOND_THEIR_CHECK.contains(&patch.name.as_str())
+}
+
+/// Returns whether a mutation of the core leaves a cluster stuck, or a request unanswered forever.
+pub(super) fn is_stuck(mutation: &Patch) -> bool {
+    let Expected::Killed(names) = &mutation.expected else { return false };
+    let lacks_progress = names.iter().any(|name| LIVENESS.contains(&name.as_str()))
+        || STUCK_BEYOND_THEIR_CHECK.contains(&mutation.name.as_str());
+    lacks_progress
+        && mutation.first_file.starts_with("a/src/core/")
+        && mutation.only_delays.is_none()
 }
 
 /// Returns whether a variant is meant to be safe. A lease is safe only if timers are ordered, which
@@ -81,7 +109,7 @@ impl Judge<'_> {
     pub(super) fn passes_the_gate(&self) -> Result<(), String> {
         let report = self.run(GATE, 0)?;
         print!("{report}");
-        if !report.starts_with("PASSED: ") {
+        if !report.lines().any(|line| line.starts_with("PASSED: ")) {
             return Err(format!("`{GATE}` has left something out"));
         }
         Ok(())
@@ -94,11 +122,32 @@ impl Judge<'_> {
         let report = self.run(&format!("{JUDGE} --budget 1h {extent}"), 1)?;
         let time = begun.elapsed();
 
-        let again = report.lines().find_map(|line| line.strip_prefix("  next       quorate "));
-        let again = again.ok_or("the report has no command that repeats the violation")?;
-        println!("   quorate {again}");
-        self.shows_violation(again)?;
+        self.shows_violation(repeating_command(&report)?)?;
         Ok(time)
+    }
+
+    /// Requires a violation of liveness, whose run `replay` confirms. Returns the time to the verdict.
+    pub(super) fn finds_it_stuck(&self) -> Result<Duration, String> {
+        let begun = Instant::now();
+        let report = self.run(ONE_ROUND, 1)?;
+        let time = begun.elapsed();
+        if !report.contains("This is probably a bug") {
+            return Err(format!("`{ONE_ROUND}` reports no violation of liveness:\n{report}"));
+        }
+
+        self.shows_violation(&format!("{} --save {STUCK_RUN}", repeating_command(&report)?))?;
+        self.shows_violation(&format!("replay {STUCK_RUN}"))?;
+        Ok(time)
+    }
+
+    /// Requires that a safe variant passes one round and the checks of liveness.
+    pub(super) fn passes_one_round(&self, variant: &Patch) -> Result<(), String> {
+        let report = self.run(&with_options(ONE_ROUND, variant), 0)?;
+        println!(
+            "   {}",
+            report.lines().find(|line| line.starts_with("PASSED")).unwrap_or_default()
+        );
+        Ok(())
     }
 
     /// Requires that the command reports a violation with these arguments.
@@ -110,8 +159,9 @@ impl Judge<'_> {
     }
 
     /// Requires that the budget ends without a violation.
-    pub(super) fn finds_nothing(&self, unit: Duration) -> Result<(), String> {
-        self.run(&format!("{JUDGE} --budget {}ms", (unit * SAFE_UNITS).as_millis()), 2).map(drop)
+    pub(super) fn finds_nothing(&self, variant: &Patch, unit: Duration) -> Result<(), String> {
+        let command = format!("{JUDGE} --budget {}ms", (unit * SAFE_UNITS).as_millis());
+        self.run(&with_options(&command, variant), 2).map(drop)
     }
 
     /// Requires that the bound on terms hides no run of [`SKIPS_TERMS`], in any command.
@@ -175,6 +225,19 @@ impl Judge<'_> {
     }
 }
 
+/// Returns the arguments of the command that repeats the violation in a report, and prints it.
+fn repeating_command(report: &str) -> Result<&str, String> {
+    let again = report.lines().find_map(|line| line.strip_prefix("  next       quorate "));
+    let again = again.ok_or("the report has no command that repeats the violation")?;
+    println!("   quorate {again}");
+    Ok(again)
+}
+
+/// Adds the options that the header of a variant names.
+fn with_options(command: &str, variant: &Patch) -> String {
+    variant.gate.iter().fold(command.to_owned(), |command, word| format!("{command} {word}"))
+}
+
 /// Returns the median of the times to a refutation, and then each time, the shortest first.
 pub(super) fn summary(mut times: Vec<(Duration, &str)>) -> String {
     times.sort();
@@ -203,4 +266,13 @@ fn each_listed_mutation_exists_and_counts_as_harmful() {
     for name in HARMFUL_BEYOND_THEIR_CHECK.into_iter().chain([BEYOND_THE_ROUNDS]) {
         assert!(patches.iter().any(|patch| patch.name == name && is_harmful(patch)), "{name}");
     }
+}
+
+#[test]
+fn a_mutation_that_lacks_progress_is_stuck_unless_it_only_delays() {
+    let patches = super::read_with_variants().unwrap();
+    let is_stuck = |name| is_stuck(patches.iter().find(|patch| patch.name == name).expect(name));
+    assert!(STUCK_BEYOND_THEIR_CHECK.into_iter().all(is_stuck));
+    assert!(is_stuck("never_repeat_a_lost_probe") && is_stuck("forget_writes_at_a_step_down"));
+    assert!(!is_stuck("hand_over_to_the_first_that_replies") && !is_stuck("vote_twice_in_a_term"));
 }

@@ -16,7 +16,11 @@
 //! three. Its check must find the same number of states as without the mutation. A header line that
 //! begins with several spaces continues the previous line.
 //!
-//! A variant has two more keys. `applies to: NAME` names the variant that it edits. A correct one has
+//! The gate must refute a mutation of the core that violates liveness, unless it has the line
+//! `only delays: REASON`.
+//!
+//! A variant has three more keys. `gate: OPTIONS` says how a safe one passes the gate.
+//! `applies to: NAME` names the variant that it edits. A correct one has
 //! `holds, and reaches: GOALS` instead of the last three lines. It may have several checks, separated
 //! by semicolons. All must end without a violation, and the first must reach the goals.
 
@@ -24,7 +28,7 @@ use super::harness;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-const KEYS: [&str; 10] = [
+const KEYS: [&str; 12] = [
     "name",
     "applies to",
     "holds, and reaches",
@@ -35,6 +39,8 @@ const KEYS: [&str; 10] = [
     "end to end check",
     "end to end",
     "equivalent",
+    "only delays",
+    "gate",
 ];
 
 const REQUIRED_KEYS: [&str; 4] = ["name", "breaks", "seen in", "check"];
@@ -64,6 +70,10 @@ pub(crate) struct Patch {
     pub(crate) expected: Expected,
     /// None if tests or a simulation find the mutation.
     pub(crate) end_to_end: Option<EndToEnd>,
+    /// Why a violation of liveness leaves no cluster stuck.
+    pub(crate) only_delays: Option<String>,
+    /// The options with which a safe variant passes the gate.
+    pub(crate) gate: Vec<String>,
 }
 
 impl Patch {
@@ -171,7 +181,21 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
     let seen_in = header.remove("seen in").unwrap_or_default();
     let base = header.remove("applies to").map(|base| path.with_file_name(base + ".patch"));
     let path = path.to_path_buf();
-    Ok(Patch { path, name, base, first_file, rule, seen_in, check, expected, end_to_end })
+    let only_delays = header.remove("only delays");
+    let gate = words(&header.remove("gate").unwrap_or_default());
+    Ok(Patch {
+        path,
+        name,
+        base,
+        first_file,
+        rule,
+        seen_in,
+        check,
+        expected,
+        end_to_end,
+        only_delays,
+        gate,
+    })
 }
 
 /// Returns whether these words are the arguments of a check, and not tests.

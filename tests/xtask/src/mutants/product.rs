@@ -99,7 +99,7 @@ const VERDICTS: &[(&str, &str, i32, &str)] = &[
         "omit_acknowledgement_after_sync",
         "check small-cluster",
         1,
-        "the story write_survives_a_crash no",
+        "the model never reached command_committed",
     ),
     (
         "trust_the_log_of_the_last_leader",
