@@ -3,13 +3,11 @@
 //! **The gate passes only if each check has done its [`Duty`], and each property was tested.**
 
 use crate::checks::{Ending, Finding, NotRun};
-use crate::liveness::REQUESTS_KEPT;
+use crate::liveness::is_about_progress;
 use crate::models::SMALL_CLUSTER;
 use crate::{Duty, LeftOut, OwnRules, Record};
 use quorate_models::StopReason;
-use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::Properties;
-use quorate_specification::recovery::RECOVERABILITY;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -36,7 +34,7 @@ impl Judgement {
     /// Returns whether the violation is one of liveness: a cluster is stuck, or a request is never
     /// answered.
     pub fn is_stuck(&self) -> bool {
-        matches!(self.verdict, GateVerdict::Violated(RECOVERABILITY | CONVERGENCE | REQUESTS_KEPT))
+        matches!(self.verdict, GateVerdict::Violated(property) if is_about_progress(property))
     }
 
     /// Returns the check that has found a violation, and that violation.

@@ -18,8 +18,11 @@ pub(crate) const NO_PRE_VOTE: &str = "no-pre-vote";
 /// The assumption that every fair schedule makes progress, and not only one of them.
 pub(crate) const CONVERGENCE: &str = "convergence";
 
+/// The assumption that a leader answers its requests before it leaves office.
+pub(crate) const REQUESTS_KEPT: &str = "requests-kept";
+
 /// All assumptions. Giving up an earlier one weakens the gate less.
-pub(crate) const ASSUMPTIONS: [&str; 3] = [NO_PRE_VOTE, MINORITY_DOWN, CONVERGENCE];
+pub(crate) const ASSUMPTIONS: [&str; 4] = [NO_PRE_VOTE, MINORITY_DOWN, CONVERGENCE, REQUESTS_KEPT];
 
 /// Names of features and assumptions that the gate does not demand. The default has none.
 ///

@@ -10,17 +10,16 @@
 
 use crate::checks::{Check, Evidence, Requirement, Search};
 use crate::features::{FEATURES, Feature};
-use crate::left_out::{CONVERGENCE, LeftOut, MINORITY_DOWN, NO_PRE_VOTE};
+use crate::left_out::{CONVERGENCE, LeftOut, MINORITY_DOWN, NO_PRE_VOTE, REQUESTS_KEPT};
 use crate::models::{self, IN_EACH_TRIPLE, Model, Origin};
 use quorate_cluster::ActionKind;
 use quorate_models::{Bounds, Calm, Engine};
+use quorate_specification::convergence;
+use quorate_specification::properties::{Property, RequestsKept};
 use quorate_specification::recovery::RECOVERABILITY;
 
 /// The bounds without any feature.
 const BASE: Bounds = Bounds { max_term: 1, max_log: 1, elections: 1, ..models::BASE };
-
-/// The property that a server answers each request that it has accepted, or still waits to.
-pub(crate) const REQUESTS_KEPT: &str = "RequestsKept";
 
 /// The estimated size of a model without features, in states of average cost.
 const SIZE_WITHOUT_FEATURES: u64 = 20_000;
@@ -35,7 +34,9 @@ pub(crate) fn models(left_out: &LeftOut) -> Vec<Model> {
         all.push(without_safeguards());
     }
     all.extend(with_features());
-    all.extend(with_a_deposed_leader());
+    if !left_out.contains(REQUESTS_KEPT) {
+        all.extend(with_a_deposed_leader());
+    }
     all.extend([with_a_learner(), with_a_promotion()]);
 
     all.retain(|model| !left_out.includes_any(&model.features));
@@ -43,6 +44,11 @@ pub(crate) fn models(left_out: &LeftOut) -> Vec<Model> {
         model.check.adapt_search(|search| give_up_assumptions(search, left_out));
     }
     all
+}
+
+/// Returns whether a violation of a property means that a client can wait forever.
+pub(crate) fn is_about_progress(property: &str) -> bool {
+    [RECOVERABILITY, convergence::CONVERGENCE, RequestsKept::NAME].contains(&property)
 }
 
 fn give_up_assumptions(search: &mut Search, left_out: &LeftOut) {
@@ -106,7 +112,7 @@ fn actions_of(feature: &Feature) -> Vec<Requirement> {
 }
 
 /// Returns a write and a read, each at a leader that a later term or CheckQuorum deposes. No schedule
-/// shows that it then forgets the request, because the cluster works on. [`REQUESTS_KEPT`] does.
+/// shows that it then forgets the request, because the cluster works on. [`RequestsKept`] does.
 fn with_a_deposed_leader() -> Vec<Model> {
     let base = Bounds { leader_timeouts: true, ..models::BASE };
     let requests = FEATURES.iter().filter(|feature| ["command", "read"].contains(&feature.name));
@@ -116,7 +122,7 @@ fn with_a_deposed_leader() -> Vec<Model> {
         let bounds = models::enabled(&[feature], 2, &base);
         let search = Search { bounds, ..Search::named(models::OVERRIDDEN) };
         let mut model = model(&format!("2of2/deposed+{}", feature.name), search);
-        model.check.adapt_search(|search| search.property = Some(REQUESTS_KEPT));
+        model.check.adapt_search(|search| search.property = Some(RequestsKept::NAME));
         all.push(Model { features: vec![feature.name], ..model });
     }
     all
@@ -196,6 +202,8 @@ mod tests {
             !search.minority_down && search.convergence.is_none_or(|calm| calm == Calm::default())
         };
         assert!(searches("minority-down").iter().all(has_no_fault));
+
+        assert_eq!(searches("requests-kept").len(), all - 2);
 
         let only_recovery = searches("convergence");
         assert_eq!(only_recovery.len(), all);

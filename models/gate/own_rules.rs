@@ -8,7 +8,7 @@
 //! other checks follow a pass.
 
 use crate::checks::{Check, Ending, Induction, OwnProperties, Search, Simulation, Work};
-use crate::left_out::CONVERGENCE;
+use crate::left_out::{CONVERGENCE, REQUESTS_KEPT};
 use crate::{LeftOut, Record};
 use quorate_specification::is_local;
 use quorate_specification::recovery::RECOVERABILITY;
@@ -64,12 +64,14 @@ pub(crate) fn shows_harm(record: &Record, left_out: &LeftOut) -> bool {
     if matches!(record.check.work, Work::Induction(_)) {
         return false;
     }
-    match record.outcome.ending.finding().map(|finding| finding.violation.property) {
+    let Some(finding) = record.outcome.ending.finding() else { return false };
+    match finding.violation.property {
         // These checks use all features, and demand progress with a minority down and without
         // Pre-Vote. So the cause of a stuck run may be what the user has left out.
-        Some(RECOVERABILITY) => left_out.names().iter().all(|name| *name == CONVERGENCE),
-        Some(property) => !is_local(property),
-        None => false,
+        RECOVERABILITY => {
+            left_out.names().iter().all(|name| [CONVERGENCE, REQUESTS_KEPT].contains(name))
+        }
+        property => !is_local(property),
     }
 }
 

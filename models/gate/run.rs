@@ -7,9 +7,7 @@ use crate::plan::{Phase, Plan, Task};
 use crate::schedule::{Halt, Schedule, Sharing, Update};
 use crate::{Duty, Event, GateProgress, GateVerdict, Judgement, OwnRules, Record};
 use crate::{LeftOut, WeakerGate, liveness, own_rules};
-use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::Properties;
-use quorate_specification::recovery::RECOVERABILITY;
 
 /// The limit of a search that tests whether an assumption explains a violation. That is only advice,
 /// so it must not delay the report for long.
@@ -64,7 +62,9 @@ impl<'a> Run<'a> {
         let records = self.plan.records();
         let verdict = decide(records, halt, &properties);
         let weaker = match &verdict {
-            GateVerdict::Violated(RECOVERABILITY | CONVERGENCE) => self.without_the_assumption(),
+            GateVerdict::Violated(property) if liveness::is_about_progress(property) => {
+                self.without_the_assumption()
+            }
             GateVerdict::Incomplete(_) if properties.unchecked().is_empty() => {
                 WeakerGate::passing(records, self.left_out, self.finished_rounds, halt)
             }
