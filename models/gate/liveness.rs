@@ -111,19 +111,23 @@ fn actions_of(feature: &Feature) -> Vec<Requirement> {
     raised.map(|(kind, ..)| required(kind)).collect()
 }
 
-/// Returns a write and a read, each at a leader that a later term or CheckQuorum deposes. No schedule
-/// shows that it then forgets the request, because the cluster works on. [`RequestsKept`] does.
+/// Returns a write and a read, each at a leader that leaves office: for a later term, by CheckQuorum,
+/// by a transfer, or after its removal. No schedule shows that it then forgets the request, because
+/// the cluster works on. [`RequestsKept`] does.
 fn with_a_deposed_leader() -> Vec<Model> {
     let base = Bounds { leader_timeouts: true, ..models::BASE };
-    let requests = FEATURES.iter().filter(|feature| ["command", "read"].contains(&feature.name));
+    let feature = |name| FEATURES.iter().find(|feature| feature.name == name).expect("a feature");
 
     let mut all = Vec::new();
-    for feature in requests {
-        let bounds = models::enabled(&[feature], 2, &base);
-        let search = Search { bounds, ..Search::named(models::OVERRIDDEN) };
-        let mut model = model(&format!("2of2/deposed+{}", feature.name), search);
-        model.check.adapt_search(|search| search.property = Some(RequestsKept::NAME));
-        all.push(Model { features: vec![feature.name], ..model });
+    for request in ["command", "read"] {
+        for names in [vec![request], vec![request, "transfer"], vec![request, "change"]] {
+            let features = Vec::from_iter(names.iter().copied().map(feature));
+            let bounds = models::enabled(&features, 2, &base);
+            let search = Search { bounds, ..Search::named(models::OVERRIDDEN) };
+            let mut model = model(&format!("2of2/deposed+{}", names.join("+")), search);
+            model.check.adapt_search(|search| search.property = Some(RequestsKept::NAME));
+            all.push(Model { features: names, ..model });
+        }
     }
     all
 }
@@ -161,6 +165,7 @@ fn model(name: &str, search: Search) -> Model {
         features: Vec::new(),
         size: SIZE_WITHOUT_FEATURES,
         is_promised: true,
+        must_show_features: true,
     }
 }
 
@@ -182,7 +187,7 @@ mod tests {
             models(&LeftOut::default()).into_iter().map(|model| model.check.name),
         );
         let count = |cluster: &str| names.iter().filter(|name| name.contains(cluster)).count();
-        assert_eq!([count("of2/"), count("of3"), count("of4/")], [176 + 2, 2 + 21, 2]);
+        assert_eq!([count("of2/"), count("of3"), count("of4/")], [176 + 6, 2 + 21, 2]);
         for name in ["live-1of2/change+command", "live-2of3/learner+command", "live-3of3/command"] {
             assert!(names.contains(name), "{name}");
         }
@@ -203,7 +208,7 @@ mod tests {
         };
         assert!(searches("minority-down").iter().all(has_no_fault));
 
-        assert_eq!(searches("requests-kept").len(), all - 2);
+        assert_eq!(searches("requests-kept").len(), all - 6);
 
         let only_recovery = searches("convergence");
         assert_eq!(only_recovery.len(), all);

@@ -11,6 +11,7 @@ use crate::checks::{Check, Ending, Induction, OwnProperties, Search, Simulation,
 use crate::left_out::{CONVERGENCE, REQUESTS_KEPT};
 use crate::{LeftOut, Record};
 use quorate_specification::is_local;
+use quorate_specification::properties::{Property, RequestsKept};
 use quorate_specification::recovery::RECOVERABILITY;
 
 /// The cheap named models that find the most violations of these rules.
@@ -71,6 +72,7 @@ pub(crate) fn shows_harm(record: &Record, left_out: &LeftOut) -> bool {
         RECOVERABILITY => {
             left_out.names().iter().all(|name| [CONVERGENCE, REQUESTS_KEPT].contains(name))
         }
+        RequestsKept::NAME => !left_out.contains(REQUESTS_KEPT),
         property => !is_local(property),
     }
 }
@@ -132,6 +134,11 @@ mod tests {
         assert!(shows_harm(&stuck, &LeftOut::default()));
         assert!(shows_harm(&stuck, &without("convergence")));
         assert!(!shows_harm(&stuck, &without("minority-down")));
+
+        let Ending::Violated(finding) = &mut stuck.outcome.ending else { panic!("no violation") };
+        finding.violation.property = "RequestsKept";
+        assert!(shows_harm(&stuck, &without("minority-down")));
+        assert!(!shows_harm(&stuck, &without("requests-kept")));
     }
 
     #[test]

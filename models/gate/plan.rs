@@ -99,7 +99,10 @@ impl Plan {
         models.extend(models::generated());
         models.extend(models::named());
         for model in &mut models {
-            model.is_promised &= !left_out.includes_any(&model.features);
+            if left_out.includes_any(&model.features) {
+                model.is_promised = false;
+                model.must_show_features = false;
+            }
         }
         models.extend(liveness::models(left_out));
         Plan::of(models, extent)
@@ -231,7 +234,7 @@ impl Plan {
 
         // A weaker gate need not exhaust a promised model. But if it does, the features must happen.
         let lacks_feature =
-            self.models[index].is_promised && matches!(outcome.ending, Ending::Vacuous(_));
+            self.models[index].must_show_features && matches!(outcome.ending, Ending::Vacuous(_));
         let record = &mut self.records[index];
         if record.duty != Duty::Promised {
             record.duty = if lacks_feature { Duty::Promised } else { duty };
@@ -396,12 +399,23 @@ mod tests {
 
     #[test]
     fn a_feature_must_happen_in_a_promised_model_even_if_that_need_not_be_exhausted() {
-        let mut plan = Plan::of(vec![model("3of3/split-vote"), model("2of2/read")], ONLY_ROUNDS);
+        let mut plan =
+            Plan::of(vec![model("3of3/split-vote"), model("2of2/read+crash")], ONLY_ROUNDS);
         let tasks = plan.tasks_of(Phase::Round(1));
         for (task, duty) in tasks.iter().zip([Duty::Promised, Duty::Tried]) {
             let vacuous = Outcome::new(Ending::Vacuous(Absence::Events(Vec::new())), 0);
             assert_eq!(plan.record(task, Duty::Tried, vacuous).duty, duty);
         }
+    }
+
+    #[test]
+    fn the_first_round_demands_each_feature() {
+        let plan = Plan::new(ONLY_ROUNDS, &LeftOut::default());
+        let indices = plan.tasks_of(Phase::Round(1)).into_iter().filter_map(|task| task.model);
+        let demanding =
+            indices.map(|index| &plan.models[index]).filter(|model| model.must_show_features);
+        let features = BTreeSet::from_iter(demanding.flat_map(|model| &model.features));
+        assert_eq!(features.len(), crate::features::FEATURES.len());
     }
 
     #[test]

@@ -39,6 +39,11 @@ pub fn hints(custom: &Properties, property: &str, run: Option<&Scenario>) -> Vec
             "This run changes the members, {remedy} check with --changes 0, or simulate with \
              --voters {servers} --faults crashes,loss."
         ));
+    } else if run.setup.learners > 0 {
+        hints.push(format!(
+            "The voters are only {voters} of {servers} servers, {remedy} check with \
+             --voters {servers} --learners 0."
+        ));
     } else if voters < servers {
         hints.push(format!(
             "The voters are only {voters} of {servers} servers, {remedy} check or simulate with \

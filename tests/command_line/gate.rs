@@ -6,7 +6,8 @@ use quorate_support::{Signal, signal};
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-const ONE_ROUND: &str = "gate --rounds 1 --no-exhaust";
+/// Leaves out the features whose checks of liveness take longest.
+const FEW_FEATURES: &str = "--leave-out change,two-changes,joint,learner,command,crash";
 
 fn in_github_actions(session: &Session, line: &str) -> Run {
     let mut command = quorate();
@@ -35,14 +36,15 @@ fn a_violation_has_a_diagram_and_a_command_that_repeats_it() {
 #[test]
 fn a_pass_fits_on_one_screen_and_names_what_was_left_out() {
     let session = Session::new("gate_rounds");
-    let run = in_github_actions(&session, ONE_ROUND);
+    let run = in_github_actions(&session, &format!("gate --rounds 1 --no-exhaust {FEW_FEATURES}"));
     assert_eq!(run.code, Some(0), "{}{}", run.stdout, run.stderr);
 
-    let verdict = "PASSED with only 1 of 7 rounds, and without small-cluster and the large pairs";
+    let verdict = "PASSED without change, two-changes, joint, learner, command, crash, and with only \
+                   1 of 7 rounds, and without small-cluster and the large pairs";
     assert!(run.stdout.starts_with(verdict), "{}", run.stdout);
     assert!(session.read("summary.md").starts_with(&format!("### quorate: {verdict}")));
     let rules = "own rules  9 short checks found no violation";
-    for row in ["exhausted ", "simulated ", "not seen ", rules, "proof "] {
+    for row in ["exhausted ", "liveness ", "simulated ", "not seen ", rules, "proof "] {
         assert!(run.stdout.contains(&format!("\n  {row}")), "{row}: {}", run.stdout);
     }
     for unwanted in ["safe", "EXHAUSTED", "::warning", "seed-"] {
@@ -51,7 +53,9 @@ fn a_pass_fits_on_one_screen_and_names_what_was_left_out() {
     let lines_of_80_columns = run.stdout.lines().map(|line| line.len().div_ceil(80));
     assert!(lines_of_80_columns.sum::<usize>() <= 24, "{}", run.stdout);
 
-    for phase in ["a short simulation", "round 1 of 1", "own rules in short runs"] {
+    for phase in
+        ["a short simulation", "round 1 of 1", "liveness with features", "own rules in short runs"]
+    {
         assert!(run.stderr.lines().any(|line| line.ends_with(phase)), "{phase}: {}", run.stderr);
     }
 }
@@ -60,7 +64,8 @@ fn a_pass_fits_on_one_screen_and_names_what_was_left_out() {
 fn a_formula_that_no_check_has_tested_is_no_pass() {
     let session = Session::new("gate_untested");
     session.write("idle.tla", "Idle == Len(committed) > 9999 => FALSE");
-    let line = format!("{ONE_ROUND} --allow-timeout --invariant idle.tla");
+    let line =
+        format!("gate --rounds 1 --no-exhaust {FEW_FEATURES} --allow-timeout --invariant idle.tla");
     let run = run_in(&session.directory, quorate(), &line);
     assert_eq!(run.code, Some(2), "{}{}", run.stdout, run.stderr);
     assert!(run.stdout.contains("\n  unchecked  Idle: "), "{}", run.stdout);
@@ -76,6 +81,18 @@ fn the_verdict_says_that_small_cluster_takes_no_formula() {
 }
 
 #[test]
+fn the_verdict_repeats_what_is_left_out() {
+    let mut session = Session::new("gate_left_out");
+    let run =
+        session.run("gate --budget 1e-9s --leave-out two-changes,change --leave-out convergence");
+    let verdict = "INCOMPLETE without change, two-changes, convergence: ";
+    assert!(run.stdout.starts_with(verdict), "{}", run.stdout);
+    let run = session.run("gate --budget 1e-9s --leave-out crash");
+    assert!(run.stdout.starts_with("INCOMPLETE without crash, and without small-cluster: "));
+    session.run("gate --leave-out chnage").must_fail(64);
+}
+
+#[test]
 fn the_gate_has_no_other_name() {
     let mut session = Session::new("gate_refused");
     let options = ["ci --property end-to-end", "ci --rounds 1", "ci --exhaust", "gate --rounds 0"];
@@ -86,22 +103,23 @@ fn the_gate_has_no_other_name() {
 fn a_gate_that_is_stopped_never_passes_and_names_the_rounds_that_have_ended() {
     let session = Session::new("gate_stopped");
     let mut command = quorate();
-    command.args("gate -v --rounds 1 --threads 2 --allow-timeout".split(' '));
+    command
+        .args(format!("gate -v {FEW_FEATURES} --rounds 1 --threads 2 --allow-timeout").split(' '));
     command.current_dir(&session.directory).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut gate = command.spawn().expect("the command was built");
 
     let mut report = String::new();
     for line in BufReader::new(gate.stdout.take().unwrap()).lines().map(Result::unwrap) {
-        // This is the last row of the round.
-        if line.starts_with("rare-inputs-5/seed-1 ") {
+        // This is the last check of liveness, which follows the round.
+        if line.starts_with("live-2of2/deposed+read+transfer ") {
             signal(Signal::TERM, gate.id());
         }
         report += &format!("{line}\n");
     }
 
     assert_eq!(gate.wait().unwrap().code(), Some(2), "{report}");
-    let next = "next       quorate gate -v --threads 2 --allow-timeout --no-exhaust --rounds 1\n";
-    for expected in [" EXHAUSTED ", "but the gate was interrupted\n", " of the 161 ", next] {
+    let next = " --threads 2 --allow-timeout --no-exhaust --rounds 1\n";
+    for expected in [" EXHAUSTED ", "but the gate was interrupted\n", ", but only ", next] {
         assert!(report.contains(expected), "{expected}: {report}");
     }
 }

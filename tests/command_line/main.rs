@@ -24,6 +24,7 @@ mod gate;
 mod history;
 mod inductive;
 mod invariants;
+mod learners;
 mod liveness;
 mod not_seen;
 mod on_disk;

@@ -85,7 +85,7 @@ fn wrong_scenarios_are_refused_with_the_line() {
     let mut session = Session::new("replay_errors");
     session.write("empty.txt", "");
     session.write("cut_short.txt", GOOD.replace("end\n", ""));
-    session.write("other_version.txt", GOOD.replace("version=1", "version=5"));
+    session.write("other_version.txt", GOOD.replace("version=1", "version=6"));
     session.write("no_setting.txt", "scenario version=1\nelection_timeout n1\nend\n");
     session.write("eight.txt", GOOD.replace("servers=3", "servers=8"));
     session.write("unknown_word.txt", GOOD.replace("settle {n1,n2}", "explode n1"));

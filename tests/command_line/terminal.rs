@@ -111,3 +111,13 @@ fn a_scenario_that_ci_prints_can_be_replayed() {
     let run = session.run("replay copied.txt");
     assert!(run.stdout.contains("VIOLATED Empty"), "{}{}", run.stdout, run.stderr);
 }
+
+#[test]
+fn the_gate_shows_a_bar_instead_of_a_line_for_each_phase() {
+    let session = Session::new("terminal_gate");
+    session.write("empty.tla", EMPTY_LOGS);
+    let line = "gate --invariant empty.tla";
+    let shown = on_terminal_in(&session.directory, line, 80, Command::stderr);
+    assert!(shown.contains("[                    ]   0 % after "), "{shown:?}");
+    assert!(!shown.contains(" %, "), "{shown:?}");
+}

@@ -7,7 +7,7 @@ use quorate_specification::custom::Properties;
 use quorate_specification::properties::PropertyInfo;
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{
-    ExtraCheck, Refinement, Transition, Violation, describe, guarded, properties,
+    ASSERTIONS, ExtraCheck, Refinement, Transition, Violation, describe, guarded, properties,
 };
 
 /// A violation of a property.
@@ -51,6 +51,7 @@ impl Counterexample {
         let mut cluster = initial.cluster.clone();
         let mut refinement = Refinement::new(&cluster);
         let mut steps = Vec::new();
+        let mut has_panicked = false;
         for action in actions {
             let before = cluster.clone();
             let result = match guarded(|| cluster.perform(&setup.parameters, action)) {
@@ -58,6 +59,7 @@ impl Counterexample {
                 Ok(Err(invalid)) => unreachable!("the search performed this action: {invalid}"),
                 Err(failed) => {
                     why = failed;
+                    has_panicked = true;
                     steps.push(Step { action: action.to_string(), did: Vec::new() });
                     break;
                 }
@@ -78,7 +80,9 @@ impl Counterexample {
         if let Some(possibility) = Possibility::named(property) {
             why = possibility.check(&setup, &cluster).err().map_or(why, |violation| violation.why);
         }
-        let script = initial.script(&actions[..steps.len()], property, custom);
+        // Only a search takes syncs and snapshots at once, so no replay finds a step endless.
+        let expected = if property == ASSERTIONS && !has_panicked { "" } else { property };
+        let script = initial.script(&actions[..steps.len()], expected, custom);
         Counterexample { property, why, steps, is_shortest, script }
     }
 }

@@ -109,3 +109,16 @@ pub(crate) fn starts_election(transition: &Transition<'_>) -> bool {
         |envelope: &Envelope| matches!(envelope.message, Message::RequestPreVote { .. });
     term(transition.after) > term(transition.before) || step.effects.send.iter().any(is_pre_vote)
 }
+
+#[test]
+fn a_step_is_endless_if_its_snapshot_stays_due_or_its_syncs_go_on() {
+    let action = |text: &str| text.parse::<Action>().expect(text);
+    let snapshot = &action("compact n1 1");
+    let sync = &action("sync n1 1");
+
+    assert!(why_endless(snapshot, Some(snapshot), 1).is_some_and(|why| why.contains("ignores")));
+    assert_eq!(why_endless(snapshot, Some(&action("compact n1 2")), 1), None);
+    assert_eq!(why_endless(sync, Some(sync), 1), None, "a finished write may cause another");
+    assert!(why_endless(sync, Some(sync), MAX_DUE_ACTIONS).is_some());
+    assert_eq!(why_endless(sync, None, MAX_DUE_ACTIONS), None);
+}

@@ -26,15 +26,28 @@ fn replay_error(lines: &str) -> String {
 fn text_without_a_scenario_is_refused() {
     assert_eq!(parse_error(""), "line 1: the end; expected scenario version=1");
     assert_eq!(parse_error("# only a comment\n\n"), "line 2: the end; expected scenario version=1");
-    assert_eq!(parse_error("hello\n"), "line 1: hello; expected scenario version=1, 2, 3 or 4");
+    assert_eq!(parse_error("hello\n"), "line 1: hello; expected scenario version=1, 2, 3, 4 or 5");
 }
 
 #[test]
 fn unknown_version_is_refused() {
     assert_eq!(
-        parse_error(&HEAD.replace("version=1", "version=5")),
-        "line 1: scenario version=5; expected scenario version=1, 2, 3 or 4"
+        parse_error(&HEAD.replace("version=1", "version=6")),
+        "line 1: scenario version=6; expected scenario version=1, 2, 3, 4 or 5"
     );
+}
+
+#[test]
+fn initial_learners_need_version_5() {
+    let text = "scenario version=5\nsetting servers=3 voters=1 learners=1 network=faulty\nend\n";
+    let scenario = Scenario::parse(text).unwrap();
+    let first = scenario.setup().configuration();
+    assert_eq!((first.voters().len(), first.learners().len(), first.members().len()), (1, 1, 2));
+    assert_eq!(Scenario::parse(&(scenario.heading().join("\n") + "\nend")), Ok(scenario));
+
+    let old = parse_error(&text.replace("version=5", "version=4"));
+    assert_eq!(old, "line 2: learners; expected scenario version=5 above");
+    assert!(Scenario::parse(&text.replace("learners=1", "learners=3")).is_err());
 }
 
 #[test]

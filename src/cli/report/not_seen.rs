@@ -118,7 +118,12 @@ pub(crate) fn unseen_situations(
     custom: &Properties,
 ) -> Vec<&'static str> {
     let retries = depends_on_retries(custom).then_some("retried commands");
-    let unseen = SITUATIONS.iter().filter(|(_, goals)| !has_reached_any(report, goals));
+    let is_seen = |goals: &[&str]| {
+        // An initial learner acknowledges entries without any change.
+        let is_possible = goals != MEMBERSHIP_CHANGES || bounds.changes > 0 || bounds.learners == 0;
+        is_possible && has_reached_any(report, goals)
+    };
+    let unseen = SITUATIONS.iter().filter(|(_, goals)| !is_seen(goals));
     unseen.map(|(words, _)| *words).chain(features_off(bounds)).chain(retries).collect()
 }
 

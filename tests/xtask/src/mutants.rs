@@ -203,7 +203,7 @@ fn try_judge_all(passed: &Passed) -> Result<Tally, String> {
                 tally.add(judge_safe_variant(&runner, patch, unit, passed));
             } else if folder == FOLDER && edits::is_stuck(patch) {
                 tally.add(passed.or_run(&part, || {
-                    let time = runner.judge(Some(patch), |judge| judge.finds_it_stuck());
+                    let time = runner.judge(Some(patch), |judge| judge.finds_it_stuck(&patch.name));
                     Tally::of(&part, time.map(|time| times.push((time, patch.name.as_str()))))
                 }));
             } else if let Some(why) = &patch.only_delays {

@@ -8,14 +8,22 @@ use crate::cli::verify::check::arguments::{CheckArguments, QUORUM_WITHOUT_LEADER
 use crate::cli::verify::check::resolved::{Resolved, needs_refinement};
 use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{Bounds, Engine, Mode};
-use quorate_specification::recovery::Possibility;
+use quorate_specification::recovery::{Possibility, RECOVERABILITY};
 use quorate_specification::{FORMULAS, REFINEMENT};
 use std::fmt::Display;
 
 impl CheckArguments {
-    /// Rejects a property that the other options exclude.
+    /// Rejects a property, or an option about one, that the other options exclude.
     fn validate_property(&self, bounds: &Bounds, line: &CommandLine) -> Result<(), Failure> {
+        if self.minority_down.is_some() && self.recovery == Some(false) {
+            return refuse("--minority-down", "--recovery yes", &line.with("--recovery", "yes"));
+        }
+
         let Some(property) = self.property else { return Ok(()) };
+        if self.minority_down.is_some() && property != RECOVERABILITY {
+            let instead = line.with("--property", RECOVERABILITY);
+            return refuse("--minority-down", "a check of Recoverability", &instead);
+        }
         let is_given = self.changes.has("refinement");
         let subject = format!("--property: {property:?}");
         if self.continues {

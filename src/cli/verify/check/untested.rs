@@ -68,8 +68,9 @@ fn with_room(mut bounds: Bounds, kind: ActionKind) -> Bounds {
     if needs_other_voter || kind == ActionKind::Change {
         bounds.servers = bounds.servers.max(2);
     }
-    if needs_other_voter && bounds.voters == 1 {
+    if needs_other_voter && bounds.setup().voters == 1 {
         bounds.voters = 2;
+        bounds.servers = bounds.servers.max(2 + bounds.learners);
     }
     bounds
 }

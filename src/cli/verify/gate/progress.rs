@@ -30,7 +30,10 @@ pub(super) struct GateLine {
 
 impl GateLine {
     pub(super) fn new(rounds: u32) -> GateLine {
-        let line = ProgressLine::waiting().logging_every(LOG_INTERVAL);
+        let mut line = ProgressLine::at_once();
+        if !line.is_on_terminal() {
+            line = ProgressLine::waiting().logging_every(LOG_INTERVAL);
+        }
         GateLine { line, begun: Instant::now(), rounds, phase: Phase::FirstSimulation, share: 0.0 }
     }
 

@@ -127,7 +127,7 @@ impl Judge<'_> {
     }
 
     /// Requires a violation of liveness, whose run `replay` confirms. Returns the time to the verdict.
-    pub(super) fn finds_it_stuck(&self) -> Result<Duration, String> {
+    pub(super) fn finds_it_stuck(&self, mutation: &str) -> Result<Duration, String> {
         let begun = Instant::now();
         let report = self.run(ONE_ROUND, 1)?;
         let time = begun.elapsed();
@@ -137,6 +137,11 @@ impl Judge<'_> {
 
         self.shows_violation(&format!("{} --save {STUCK_RUN}", repeating_command(&report)?))?;
         self.shows_violation(&format!("replay {STUCK_RUN}"))?;
+
+        // With three voters, this bug is also a flexible quorum, which a variant may want.
+        if mutation == "wait_for_the_slowest_voter" && !report.contains("minority-down") {
+            return Err(format!("`{ONE_ROUND}` does not name the assumption minority-down"));
+        }
         Ok(time)
     }
 
