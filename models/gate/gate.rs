@@ -1,7 +1,7 @@
 //! The settings of the gate.
 
 use crate::checks::Budget;
-use crate::plan::{Extent, Plan};
+use crate::plan::{Extent, MAX_ROUNDS, Plan};
 use crate::run::Run;
 use crate::schedule::Schedule;
 use crate::{Event, Judgement, LeftOut, Record};
@@ -65,7 +65,7 @@ impl Gate {
 
     /// The greatest number of rounds. Each doubles the size of the models, so no machine gets
     /// further.
-    pub const MAX_ROUNDS: u32 = 40;
+    pub const MAX_ROUNDS: u32 = MAX_ROUNDS;
 
     /// Sets the number of rounds, up to [`Gate::MAX_ROUNDS`]. Fewer than [`Gate::ROUNDS`] weaken a
     /// pass.

@@ -1,12 +1,12 @@
 //! The result of the gate, and the rule that decides its verdict.
 //!
-//! **The gate passes only if each check has done its [`Duty`], and each property was tested.**
+//! **The gate passes only if each check has done its [duty](crate::Duty), and each property was tested.**
 
 use crate::checks::{Ending, Finding, NotRun};
+use crate::duty::{Gap, gap_of, gap_of_halt};
 use crate::liveness::is_about_progress;
 use crate::models::SMALL_CLUSTER;
-use crate::{Duty, LeftOut, OwnRules, Record};
-use quorate_models::StopReason;
+use crate::{LeftOut, OwnRules, Record};
 use quorate_specification::custom::Properties;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -90,23 +90,6 @@ pub enum GateVerdict {
     Incomplete(BTreeSet<Gap>),
 }
 
-/// A reason why the gate is incomplete.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Gap {
-    /// The budget has ended.
-    Time,
-    /// A search has reached the memory limit.
-    Memory,
-    /// The user has interrupted the gate.
-    Interrupt,
-    /// A check cannot reach a verdict.
-    Undecided,
-    /// Something never happened in a promised model.
-    Vacuous,
-    /// A property of your own was not tested.
-    Unchecked,
-}
-
 /// Decides the verdict. `halt` is the reason why a check that was due did not begin, if there is
 /// one.
 pub(crate) fn decide(
@@ -132,53 +115,15 @@ fn violation_in(records: &[Record]) -> Option<(&Record, &Finding)> {
     records.iter().find_map(|record| Some((record, record.outcome.ending.finding()?)))
 }
 
-/// Returns the reason why a check without a violation has not done its duty, if there is one.
-pub(crate) fn gap_of(duty: Duty, ending: &Ending, halt: Option<NotRun>) -> Option<Gap> {
-    use StopReason::{Interrupted, Memory, Panicked, Process, States, Time};
-
-    match (ending, duty) {
-        (Ending::Exhausted | Ending::Safe | Ending::Simulated | Ending::Kept, _) => None,
-        (Ending::Violated(_), _) => None,
-
-        (Ending::Vacuous(_), Duty::Promised) => Some(Gap::Vacuous),
-        (Ending::Vacuous(_), Duty::Tried | Duty::Optional) => None,
-
-        // Only a halt keeps a promised model from its search without this limit.
-        (Ending::Stopped(States(_)), Duty::Promised) => {
-            Some(halt.map_or(Gap::Undecided, gap_of_halt))
-        }
-        (Ending::Stopped(States(_)), Duty::Tried | Duty::Optional) => None,
-
-        (Ending::Stopped(Time(_) | Memory(_)) | Ending::NotRun(_), Duty::Optional) => None,
-        (Ending::Stopped(Time(_)), _) => Some(Gap::Time),
-        (Ending::Stopped(Memory(_)), _) => Some(Gap::Memory),
-        (Ending::NotRun(why), _) => Some(gap_of_halt(*why)),
-        (Ending::Stopped(Interrupted), _) => Some(Gap::Interrupt),
-
-        (Ending::Stopped(Process(_) | Panicked), _) => Some(Gap::Undecided),
-        (Ending::Undecided(_) | Ending::UnknownParts(_) | Ending::CountChanged(..), _) => {
-            Some(Gap::Undecided)
-        }
-    }
-}
-
-const fn gap_of_halt(why: NotRun) -> Gap {
-    match why {
-        NotRun::Budget => Gap::Time,
-        NotRun::Interrupted => Gap::Interrupt,
-        NotRun::Violation | NotRun::LaterRound => Gap::Undecided,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::{
-        Duty, Ending, Gap, GateVerdict, LeftOut, NotRun, Properties, Record, StopReason,
-        WeakerGate, decide,
+        Ending, Gap, GateVerdict, LeftOut, NotRun, Properties, Record, WeakerGate, decide,
     };
+    use crate::Duty;
     use crate::checks::{Absence, Outcome};
     use crate::testing::{model, outcome_of, wiped};
-    use quorate_models::CheckError;
+    use quorate_models::{CheckError, StopReason};
     use std::time::Duration;
 
     fn record(duty: Duty, ending: Ending) -> Record {

@@ -3,8 +3,8 @@
 //! **Each feature must happen, and the cluster must keep working, unless the user names an
 //! exception.** An accident has no such name in its CI file.
 
+use crate::duty::gap_of;
 use crate::features::FEATURES;
-use crate::judgement::gap_of;
 use crate::{Absence, Ending, Record};
 use core::fmt;
 use quorate_models::CheckError;

@@ -10,11 +10,12 @@
 //!
 //! # Reading order
 //! `features`, `models` and `liveness` (what the gate tries), `left_out`, `checks` (one search, simulation or inductive
-//! check), `plan` (their order), `schedule` (the threads), `own_rules`, `judgement` (the rule for
+//! check), `plan` (their order), `schedule` (the threads), `own_rules`, `duty` and `judgement` (the rule for
 //! the verdict), then `run`.
 
 #[doc(hidden)]
 pub mod checks;
+mod duty;
 mod events;
 mod features;
 mod gate;
@@ -31,12 +32,13 @@ mod schedule;
 mod testing;
 
 pub use checks::{Absence, Activity, Ending, Finding, NotRun, Outcome};
+pub use duty::{Duty, Gap};
 pub use events::{Event, GateProgress};
 pub use gate::Gate;
-pub use judgement::{Gap, GateVerdict, Judgement, WeakerGate};
+pub use judgement::{GateVerdict, Judgement, WeakerGate};
 pub use left_out::LeftOut;
 pub use own_rules::OwnRules;
 pub use plan::Phase;
-pub use record::{Duty, Record};
+pub use record::Record;
 #[doc(hidden)]
 pub use schedule::searches_at_once;

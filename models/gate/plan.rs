@@ -14,7 +14,7 @@
 
 use crate::checks::{Check, Ending, NotRun, Outcome, Simulation};
 use crate::models::{self, Model, Origin};
-use crate::{Duty, Gate, LeftOut, Record, liveness};
+use crate::{Duty, LeftOut, Record, liveness};
 use quorate_models::StopReason;
 
 /// The estimated size of the largest models of the first round, in states.
@@ -35,6 +35,9 @@ const MIN_ACTIONS: u64 = 100_000;
 
 /// The simulation that runs before all other checks, because it finds most crude bugs at once.
 const FIRST_SIMULATION: Simulation = Simulation::new(3, 0, 50_000).end_to_end();
+
+/// The greatest number of rounds.
+pub(crate) const MAX_ROUNDS: u32 = 40;
 
 /// The number of rounds that precede most checks of liveness.
 const ROUNDS_BEFORE_LIVENESS: u32 = 2;
@@ -66,7 +69,7 @@ pub enum Phase {
     Promised,
     /// Short searches and simulations of Raft's own rules, after a pass.
     OwnRulesInRuns,
-    /// A round of a gate that [searches longer](Gate::longer).
+    /// A round of a gate that [searches longer](crate::Gate::longer).
     FurtherRound(u32),
 }
 
@@ -132,7 +135,7 @@ impl Plan {
         }
         phases.push(Phase::OwnRulesInRuns);
         if searches_longer {
-            phases.extend((rounds + 1..=Gate::MAX_ROUNDS).map(Phase::FurtherRound));
+            phases.extend((rounds + 1..=MAX_ROUNDS).map(Phase::FurtherRound));
         }
         phases
     }

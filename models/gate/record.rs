@@ -1,6 +1,7 @@
 //! A check of the gate, with what the gate demands of it and how it has ended.
 
 use crate::checks::{Check, Ending, NotRun, Outcome};
+use crate::duty::Duty;
 use crate::models::{Model, Origin};
 
 /// A check of the gate, and its last outcome.
@@ -18,17 +19,6 @@ pub struct Record {
     pub duty: Duty,
     /// How it has ended.
     pub outcome: Outcome,
-}
-
-/// What a pass of the gate needs from a check. No check may find a violation.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Duty {
-    /// It must run to its end, and each of its features must happen.
-    Promised,
-    /// It must run to its end, or to its limit of states.
-    Tried,
-    /// It need not run, and a limit may stop it.
-    Optional,
 }
 
 impl Record {

@@ -1,7 +1,8 @@
 //! Runs the phases of the gate, and tells the observer of its progress.
 
 use crate::checks::{Check, NotRun, Outcome};
-use crate::judgement::{decide, gap_of};
+use crate::duty::gap_of;
+use crate::judgement::decide;
 use crate::left_out::ASSUMPTIONS;
 use crate::plan::{Phase, Plan, Task};
 use crate::schedule::{Halt, Schedule, Sharing, Update};

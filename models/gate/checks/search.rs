@@ -85,16 +85,18 @@ impl Search {
     /// Returns the check, without the user's properties and without resources.
     pub fn model_check(&self) -> ModelCheck {
         let refinement = self.bounds.refinement && self.property.is_none();
-        let check = ModelCheck::named(&self.model)
+        let mut check = ModelCheck::named(&self.model)
             .bounds(Bounds { refinement, ..self.bounds })
             .engine(self.engine)
             .property(self.property)
-            .minority_down(self.minority_down)
             .safeguards(self.safeguards);
-        match self.convergence {
-            Some(calm) => check.convergence(calm),
-            None => check,
+        if !self.minority_down {
+            check = check.recovery(true).minority_down(false);
         }
+        if let Some(calm) = self.convergence {
+            check = check.convergence(calm);
+        }
+        check
     }
 
     pub(super) fn run(&self, properties: &Properties, context: &Context<'_>) -> Outcome {

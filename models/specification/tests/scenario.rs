@@ -82,7 +82,7 @@ fn invalid_setting_is_refused() {
     assert_eq!(setup("settle"), "line 2: column 1: settle; expected \"setting servers=\"");
     assert_eq!(
         setup("setting servers=3 network=faulty speed=9"),
-        "line 2: column 34: speed=9; expected fields in this order: servers, voters, network, batch, \
+        "line 2: column 34: speed=9; expected fields in this order: servers, voters, learners, network, batch, \
          window, max_uncommitted, max_reads, spreading, careful_changes=yes, pre_vote=yes"
     );
     assert_eq!(
