@@ -5,7 +5,6 @@
 use crate::checks::{Ending, Finding, NotRun};
 use crate::duty::{Gap, gap_of, gap_of_halt};
 use crate::liveness::is_about_progress;
-use crate::models::SMALL_CLUSTER;
 use crate::{LeftOut, OwnRules, Record};
 use quorate_specification::custom::Properties;
 use std::collections::BTreeSet;
@@ -67,12 +66,8 @@ impl WeakerGate {
             return Some(WeakerGate { left_out, only_rounds: None });
         }
 
-        // Fewer rounds still demand liveness, and the features of each model that fits into them.
-        let stays_open = |record: &Record| {
-            let is_vacuous = matches!(record.outcome.ending, Ending::Vacuous(_));
-            record.is_liveness || (is_vacuous && record.name() != SMALL_CLUSTER)
-        };
-        if finished_rounds == 0 || open.any(stays_open) {
+        // Fewer rounds still demand liveness.
+        if finished_rounds == 0 || open.any(|record| record.is_liveness) {
             return None;
         }
         Some(WeakerGate { left_out, only_rounds: Some(finished_rounds) })
@@ -212,7 +207,7 @@ mod tests {
         );
         assert_eq!(weaker(&too_large, 7, None), Some((String::new(), Some(7))));
         assert_eq!(weaker(&too_large, 0, None), None);
-        assert_eq!(weaker(&missing("noop_committed"), 7, None), None);
+        assert_eq!(weaker(&missing("noop_committed"), 7, None), Some((String::new(), Some(7))));
         assert_eq!(weaker(&Record { is_liveness: true, ..too_large }, 7, None), None);
     }
 

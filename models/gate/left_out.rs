@@ -5,7 +5,7 @@
 
 use crate::duty::gap_of;
 use crate::features::FEATURES;
-use crate::{Absence, Ending, Record};
+use crate::{Absence, Duty, Ending, Record};
 use core::fmt;
 use quorate_models::CheckError;
 
@@ -58,6 +58,25 @@ impl LeftOut {
     /// Returns whether any of these features is left out.
     pub(crate) fn includes_any(&self, features: &[&str]) -> bool {
         features.iter().any(|feature| self.contains(feature))
+    }
+
+    /// Demands each other feature, also of a gate that promises no model: if one has happened in no
+    /// search, the first search that has missed it counts as promised.
+    pub(crate) fn demand_other_features(&self, records: &mut [Record]) {
+        for feature in FEATURES.iter().map(|feature| feature.name) {
+            let has_ended_with_it = |record: &&mut Record| {
+                let ending = &record.outcome.ending;
+                let has_ended = matches!(ending, Ending::Exhausted | Ending::Vacuous(_));
+                let is_demanded = !record.is_liveness && !self.includes_any(&record.features);
+                has_ended && is_demanded && record.features.contains(&feature)
+            };
+            let mut ended = Vec::from_iter(records.iter_mut().filter(has_ended_with_it));
+            if ended.iter().all(|record| excuses_of(record).contains(&feature))
+                && let Some(first) = ended.first_mut()
+            {
+                first.duty = Duty::Promised;
+            }
+        }
     }
 
     /// Adds few names that excuse the checks which are vacuous or have no verdict, as far as a name
@@ -141,6 +160,20 @@ mod tests {
         let excuse = LeftOut::default().excusing(&records);
         assert_eq!(excuse.to_string(), "change,two-changes");
         assert!(records.iter().all(|record| excuse.excuses(record)));
+    }
+
+    #[test]
+    fn a_feature_is_demanded_unless_some_search_has_shown_it_or_it_is_left_out() {
+        let tried = |name, missing| Record { duty: Duty::Tried, ..vacuous(name, missing) };
+        let is_demanded = |left_out: &LeftOut, other_misses| {
+            let mut records = [tried("2of2/read", &["read"]), tried("3of3/read", other_misses)];
+            left_out.demand_other_features(&mut records);
+            records[0].duty == Duty::Promised
+        };
+        let nothing = &LeftOut::default();
+        assert!(is_demanded(nothing, &["read"]));
+        assert!(!is_demanded(nothing, &["leader_after_leader"]));
+        assert!(!is_demanded(&nothing.with("read").unwrap(), &["read"]));
     }
 
     #[test]

@@ -37,7 +37,11 @@ pub(crate) fn models(left_out: &LeftOut) -> Vec<Model> {
     if !left_out.contains(REQUESTS_KEPT) {
         all.extend(with_a_deposed_leader());
     }
-    all.extend([with_a_learner(), with_a_promotion()]);
+    all.push(with_a_learner());
+    // With Pre-Vote, this model has too many states for any budget.
+    if !left_out.contains(NO_PRE_VOTE) {
+        all.push(with_a_promotion());
+    }
 
     all.retain(|model| !left_out.includes_any(&model.features));
     for model in &mut all {
@@ -165,7 +169,6 @@ fn model(name: &str, search: Search) -> Model {
         features: Vec::new(),
         size: SIZE_WITHOUT_FEATURES,
         is_promised: true,
-        must_show_features: true,
     }
 }
 
@@ -200,7 +203,7 @@ mod tests {
         assert!(searches("transfer").iter().any(|search| search.bounds.reads > 0));
 
         let with_pre_vote = searches("no-pre-vote");
-        assert_eq!(with_pre_vote.len(), all - 1);
+        assert_eq!(with_pre_vote.len(), all - 2);
         assert!(with_pre_vote.iter().all(|search| search.bounds.pre_vote && search.minority_down));
 
         let has_no_fault = |search: &Search| {

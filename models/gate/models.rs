@@ -40,7 +40,7 @@ const SERVERS_OF_PROMISE: u8 = 3;
 const SIZE_OF_SINGLE: u64 = 57_342;
 
 /// The model of the small cluster.
-pub(crate) const SMALL_CLUSTER: &str = "small-cluster";
+const SMALL_CLUSTER: &str = "small-cluster";
 
 /// The estimated size of `small-cluster`, whose product search counts no states.
 const SIZE_OF_SMALL_CLUSTER: u64 = 15_000_000;
@@ -63,8 +63,6 @@ pub(crate) struct Model {
     pub(crate) size: u64,
     /// Whether the whole gate searches it to its end, whatever its size is.
     pub(crate) is_promised: bool,
-    /// Whether any gate that finishes its search demands that its features have happened.
-    pub(crate) must_show_features: bool,
 }
 
 /// Where a model comes from, which decides when it is searched.
@@ -86,19 +84,13 @@ pub(crate) fn generated() -> Vec<Model> {
     for servers in SERVERS {
         for features in combinations() {
             let is_promised = servers == SERVERS_OF_PROMISE && features.len() <= 2;
-            // These fit into the first round, so even the weakest gate tests each feature.
-            let is_smallest = servers == *SERVERS.start() && features.len() == 1;
             let usual = enabled(&features, servers, &BASE);
             for bounds in clusters(&features, &usual) {
                 let is_cheap = servers == SERVERS_OF_TRIPLES
                     && estimated_size(&features, &bounds) <= MAX_SIZE_OF_TRIPLES;
                 if features.len() <= 2 || is_cheap {
-                    let is_usual = bounds == usual;
-                    models.push(Model {
-                        is_promised: is_promised && is_usual,
-                        must_show_features: (is_promised || is_smallest) && is_usual,
-                        ..Model::of_features(&features, &bounds)
-                    });
+                    let is_promised = is_promised && bounds == usual;
+                    models.push(Model { is_promised, ..Model::of_features(&features, &bounds) });
                 }
             }
         }
@@ -149,7 +141,6 @@ pub(crate) fn small_cluster() -> Model {
         features: vec!["command", "crash", "restarts", "pre-vote"],
         size: SIZE_OF_SMALL_CLUSTER,
         is_promised: true,
-        must_show_features: true,
     }
 }
 
@@ -194,7 +185,6 @@ impl Model {
             features: features.iter().map(|feature| feature.name).collect(),
             size: estimated_size(features, bounds),
             is_promised: false,
-            must_show_features: false,
         }
     }
 
@@ -206,7 +196,6 @@ impl Model {
             features: Vec::new(),
             size: if model.name == "single" { SIZE_OF_SINGLE } else { recorded.unwrap_or(0) },
             is_promised: false,
-            must_show_features: false,
         }
     }
 }

@@ -102,10 +102,7 @@ impl Plan {
         models.extend(models::generated());
         models.extend(models::named());
         for model in &mut models {
-            if left_out.includes_any(&model.features) {
-                model.is_promised = false;
-                model.must_show_features = false;
-            }
+            model.is_promised &= !left_out.includes_any(&model.features);
         }
         models.extend(liveness::models(left_out));
         Plan::of(models, extent)
@@ -229,18 +226,15 @@ impl Plan {
         cost
     }
 
-    /// Records the outcome of a task.
+    /// Records the outcome of a task. A promised model keeps its duty.
     pub(crate) fn record(&mut self, task: &Task, duty: Duty, outcome: Outcome) -> &Record {
         let Some(index) = task.model else {
             return self.records.push_mut(Record::new(task.check.clone(), duty, outcome));
         };
 
-        // A weaker gate need not exhaust a promised model. But if it does, the features must happen.
-        let lacks_feature =
-            self.models[index].must_show_features && matches!(outcome.ending, Ending::Vacuous(_));
         let record = &mut self.records[index];
         if record.duty != Duty::Promised {
-            record.duty = if lacks_feature { Duty::Promised } else { duty };
+            record.duty = duty;
         }
         record.outcome = outcome;
         record
@@ -281,7 +275,7 @@ mod tests {
     use crate::checks::{Ending, Outcome};
     use crate::models::{Model, Origin};
     use crate::testing::model;
-    use crate::{Absence, Duty, LeftOut};
+    use crate::{Duty, LeftOut};
     use quorate_models::StopReason;
     use std::collections::BTreeSet;
 
@@ -401,23 +395,10 @@ mod tests {
     }
 
     #[test]
-    fn a_feature_must_happen_in_a_promised_model_even_if_that_need_not_be_exhausted() {
-        let mut plan =
-            Plan::of(vec![model("3of3/split-vote"), model("2of2/read+crash")], ONLY_ROUNDS);
-        let tasks = plan.tasks_of(Phase::Round(1));
-        for (task, duty) in tasks.iter().zip([Duty::Promised, Duty::Tried]) {
-            let vacuous = Outcome::new(Ending::Vacuous(Absence::Events(Vec::new())), 0);
-            assert_eq!(plan.record(task, Duty::Tried, vacuous).duty, duty);
-        }
-    }
-
-    #[test]
-    fn the_first_round_demands_each_feature() {
+    fn the_first_round_has_each_feature() {
         let plan = Plan::new(ONLY_ROUNDS, &LeftOut::default());
         let indices = plan.tasks_of(Phase::Round(1)).into_iter().filter_map(|task| task.model);
-        let demanding =
-            indices.map(|index| &plan.models[index]).filter(|model| model.must_show_features);
-        let features = BTreeSet::from_iter(demanding.flat_map(|model| &model.features));
+        let features = BTreeSet::from_iter(indices.flat_map(|index| &plan.models[index].features));
         assert_eq!(features.len(), crate::features::FEATURES.len());
     }
 

@@ -60,20 +60,20 @@ impl<'a> Run<'a> {
             Some(NotRun::Violation) => self.schedule.properties.clone(),
             _ => self.with_untested_formulas(),
         };
-        let records = self.plan.records();
-        let verdict = decide(records, halt, &properties);
+        let records = self.judged_records();
+        let verdict = decide(&records, halt, &properties);
         let weaker = match &verdict {
             GateVerdict::Violated(property) if liveness::is_about_progress(property) => {
                 self.without_the_assumption()
             }
             GateVerdict::Incomplete(_) if properties.unchecked().is_empty() => {
-                WeakerGate::passing(records, self.left_out, self.finished_rounds, halt)
+                WeakerGate::passing(&records, self.left_out, self.finished_rounds, halt)
             }
             _ => None,
         };
         Judgement {
             verdict,
-            records: self.plan.into_records(),
+            records,
             own_rules: self.own_rules,
             properties,
             weaker,
@@ -227,7 +227,14 @@ impl<'a> Run<'a> {
     }
 
     fn has_passed_so_far(&self) -> bool {
-        decide(self.plan.records(), None, &self.with_untested_formulas()) == GateVerdict::Passed
+        decide(&self.judged_records(), None, &self.with_untested_formulas()) == GateVerdict::Passed
+    }
+
+    /// Returns the records, in which each feature is demanded that is not left out.
+    fn judged_records(&self) -> Vec<Record> {
+        let mut records = self.plan.records().to_vec();
+        self.left_out.demand_other_features(&mut records);
+        records
     }
 
     /// Returns the user's properties, with each formula as unchecked that no check has tested.
@@ -296,7 +303,7 @@ mod tests {
 
     #[test]
     fn a_formula_that_no_check_has_tested_is_no_pass() {
-        for text in ["Idle == Len(committed) > 9999 => FALSE", "Live == <>[]TRUE"] {
+        for text in ["Idle == Len(committed) > 9999 => Len(committed) > 0", "Live == <>[]TRUE"] {
             let gate = Gate::default().properties(&Properties::parse(text).unwrap());
             let judgement = judge(gate, vec![model("2of2/read")], &mut |_| {});
             assert_eq!(judgement.verdict, incomplete(Gap::Unchecked), "{text}");

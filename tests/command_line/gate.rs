@@ -63,7 +63,7 @@ fn a_pass_fits_on_one_screen_and_names_what_was_left_out() {
 #[test]
 fn a_formula_that_no_check_has_tested_is_no_pass() {
     let session = Session::new("gate_untested");
-    session.write("idle.tla", "Idle == Len(committed) > 9999 => FALSE");
+    session.write("idle.tla", "Idle == Len(committed) > 9999 => Len(committed) > 0");
     let line =
         format!("gate --rounds 1 --no-exhaust {FEW_FEATURES} --allow-timeout --invariant idle.tla");
     let run = run_in(&session.directory, quorate(), &line);
