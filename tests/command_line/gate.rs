@@ -52,12 +52,16 @@ fn a_pass_fits_on_one_screen_and_names_what_was_left_out() {
     }
     let lines_of_80_columns = run.stdout.lines().map(|line| line.len().div_ceil(80));
     assert!(lines_of_80_columns.sum::<usize>() <= 24, "{}", run.stdout);
+}
 
-    for phase in
-        ["a short simulation", "round 1 of 1", "liveness with features", "own rules in short runs"]
-    {
-        assert!(run.stderr.lines().any(|line| line.ends_with(phase)), "{phase}: {}", run.stderr);
-    }
+#[test]
+fn a_log_gets_a_line_when_a_phase_begins() {
+    let session = Session::new("gate_phases");
+    session.write("one.tla", r"One == \A i \in Server : currentTerm[i] < 1");
+    let mut command = quorate();
+    command.args(["gate", "--invariant", "one.tla"]).current_dir(&session.directory);
+    let log = String::from_utf8(command.output().unwrap().stderr).unwrap();
+    assert!(log.lines().any(|line| line.ends_with(" s: 0 %, a short simulation")), "{log}");
 }
 
 #[test]

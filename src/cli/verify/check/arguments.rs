@@ -81,8 +81,8 @@ pub(crate) struct CheckArguments {
     /// [default: yes, except in the product search]
     #[arg(long, value_parser = one_of([("yes", true), ("no", false)]))]
     pub(crate) recovery: Option<bool>,
-    /// Require that recovery also while a minority stays down [default: yes]
-    #[arg(long, value_parser = one_of([("yes", true), ("no", false)]))]
+    /// Require recovery also while a minority stays down [default: yes]
+    #[arg(long, value_name = "WORD", value_parser = one_of([("yes", true), ("no", false)]))]
     pub(crate) minority_down: Option<bool>,
     /// Also check that every schedule ends with a working leader, despite these lasting faults:
     /// none, or some of down, hung, two-way, one-way. Without a list: down, hung, and with up to
