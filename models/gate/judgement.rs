@@ -2,7 +2,7 @@
 //!
 //! **The gate passes only if each check has done its [duty](crate::Duty), and each property was tested.**
 
-use crate::checks::{Ending, Finding, NotRun};
+use crate::checks::{Finding, NotRun};
 use crate::duty::{Gap, gap_of, gap_of_halt};
 use crate::liveness::is_about_progress;
 use crate::{LeftOut, OwnRules, Record};
@@ -112,11 +112,9 @@ fn violation_in(records: &[Record]) -> Option<(&Record, &Finding)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{
-        Ending, Gap, GateVerdict, LeftOut, NotRun, Properties, Record, WeakerGate, decide,
-    };
+    use super::{Gap, GateVerdict, LeftOut, NotRun, Properties, Record, WeakerGate, decide};
     use crate::Duty;
-    use crate::checks::{Absence, Outcome};
+    use crate::checks::{Absence, Ending, Outcome};
     use crate::testing::{model, outcome_of, wiped};
     use quorate_models::{CheckError, StopReason};
     use std::time::Duration;

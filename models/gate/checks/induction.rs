@@ -30,7 +30,7 @@ impl Induction {
             Some(failure) => Ending::Violated(Box::new(Finding {
                 violation: failure.violation.clone(),
                 script: String::new(),
-                discovery: Discovery::Step(*failure),
+                discovery: Discovery::Step(failure),
             })),
             None if is_kept => Ending::Kept,
             None if result.is_stopped => Ending::Stopped(context.stop_reason()),

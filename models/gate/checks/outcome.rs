@@ -128,5 +128,5 @@ pub enum Discovery {
     /// By an episode of a simulation, which was then minimised.
     Episode(simulation::Failure, Minimised),
     /// By a step from a generated state.
-    Step(inductive::Failure),
+    Step(Box<inductive::Failure>),
 }

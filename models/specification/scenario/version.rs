@@ -3,6 +3,7 @@
 //! Each version allows all that the earlier ones do. A scenario is written in the earliest one that
 //! suffices, so that older releases can read as many files as possible.
 
+use super::ScenarioError;
 use crate::convergence::Safeguards;
 use core::fmt;
 use quorate_cluster::Setup;
@@ -27,6 +28,25 @@ impl Version {
         use Version::{Actions, Calm, Learners, Properties, Safeguards};
         let all = [Actions, Properties, Calm, Safeguards, Learners];
         all.into_iter().find(|version| version.to_string() == line)
+    }
+
+    /// Parses the first line of a scenario.
+    pub(super) fn parse(line: &str) -> Result<Version, String> {
+        Version::of_line(line)
+            .ok_or_else(|| format!("{line}; expected {}, 2, 3, 4 or 5", Version::Actions))
+    }
+
+    /// Refuses the `text` of a line, if it needs a later version.
+    pub(super) fn must_allow(
+        self,
+        line: usize,
+        text: &str,
+        needed: Version,
+    ) -> Result<(), ScenarioError> {
+        if self < needed {
+            return Err(ScenarioError { line, reason: format!("{text}; expected {needed} above") });
+        }
+        Ok(())
     }
 
     /// Returns the earliest version for a scenario, given the rules of its line `calm`.
