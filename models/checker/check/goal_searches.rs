@@ -5,10 +5,7 @@
 //! their runs is a run of the whole model. **So if they reach its goals, then a write and a
 //! failover fit into its bounds, whichever messages an edited core needs for them.**
 
-use crate::{
-    ASSERTIONS, Bounds, CheckProgress, Engine, Limits, ModelCheck, Named, Options, StopReason,
-    Verdict, Witness,
-};
+use crate::{Bounds, Named, Report, StopReason, Verdict, Witness};
 use quorate_cluster::SyncGranularity;
 use quorate_core::Payload;
 use quorate_specification::Transition;
@@ -25,6 +22,16 @@ const FAILOVER: &str = "leader_after_leader";
 /// The name under which a report misses a failover that follows the write.
 const FAILOVER_AFTER_WRITE: &str = "a new leader with the write";
 
+/// An exact search of a part of the model.
+pub(super) struct Part<'a> {
+    pub(super) bounds: Bounds,
+    pub(super) witness: Option<&'a Witness>,
+    pub(super) state_limit: u64,
+}
+
+/// Runs such a search, and returns its report, unless it has no verdict.
+type SearchPart<'a> = &'a mut dyn FnMut(Part<'_>) -> Option<Report>;
+
 /// What the searches have shown.
 pub(super) struct Shown {
     pub(super) reached: Vec<&'static str>,
@@ -35,11 +42,7 @@ pub(super) struct Shown {
 ///
 /// # Errors
 /// A limit of time or memory, or an interrupt, has stopped a search.
-pub(super) fn search(
-    model: &Named,
-    options: &Options,
-    watch: &mut dyn FnMut(&CheckProgress),
-) -> Result<Shown, StopReason> {
+pub(super) fn search(model: &Named, search_part: SearchPart<'_>) -> Result<Shown, StopReason> {
     let quiet = Bounds { heartbeats: 0, leader_timeouts: false, ..model.bounds };
     let one_term = Bounds { max_term: 1, elections: 1, crashes: 1, ..quiet };
     let two_terms = Bounds { elections: 2, crashes: 0, sync: SyncGranularity::Immediate, ..quiet };
@@ -47,11 +50,11 @@ pub(super) fn search(
     let has_early_goals = |reached: &[&str]| {
         model.required.iter().all(|goal| *goal == FAILOVER || reached.contains(goal))
     };
-    let mut reached = search_until(one_term, None, &has_early_goals, options, watch)?;
+    let mut reached = search_until(one_term, None, &has_early_goals, search_part)?;
 
     let witness = Witness::new(is_elected_with_a_write);
     let has_failover = |reached: &[&str]| reached.contains(&FAILOVER) && witness.has_seen();
-    reached.extend(search_until(two_terms, Some(&witness), &has_failover, options, watch)?);
+    reached.extend(search_until(two_terms, Some(&witness), &has_failover, search_part)?);
 
     let mut missing = model.required.to_vec();
     missing.retain(|goal| !reached.contains(goal));
@@ -66,29 +69,21 @@ fn search_until(
     bounds: Bounds,
     witness: Option<&Witness>,
     is_enough: &dyn Fn(&[&str]) -> bool,
-    options: &Options,
-    watch: &mut dyn FnMut(&CheckProgress),
+    search_part: SearchPart<'_>,
 ) -> Result<Vec<&'static str>, StopReason> {
-    let mut states = FIRST_LIMIT;
+    let mut state_limit = FIRST_LIMIT;
     loop {
-        let mut check = ModelCheck::new(bounds)
-            .engine(Engine::Covering)
-            .property(Some(ASSERTIONS))
-            .threads(options.threads)
-            .limits(Limits { states: Some(states), ..options.limits })
-            .begun(options.begun)
-            .stopper(options.stopper.follow_up());
-        if let Some(witness) = witness {
-            check = check.witness(witness.clone());
-        }
-
         // A search without a verdict has shown nothing.
-        let Ok(outcome) = check.run_despite_unchecked(watch) else { return Ok(Vec::new()) };
-        match outcome.report.verdict {
-            _ if is_enough(&outcome.report.reached) => return Ok(outcome.report.reached),
-            Verdict::Incomplete(StopReason::States(_)) => states = states.saturating_mul(GROWTH),
+        let Some(report) = search_part(Part { bounds, witness, state_limit }) else {
+            return Ok(Vec::new());
+        };
+        match report.verdict {
+            _ if is_enough(&report.reached) => return Ok(report.reached),
+            Verdict::Incomplete(StopReason::States(_)) => {
+                state_limit = state_limit.saturating_mul(GROWTH);
+            }
             Verdict::Incomplete(reason) => return Err(reason),
-            _ => return Ok(outcome.report.reached),
+            _ => return Ok(report.reached),
         }
     }
 }

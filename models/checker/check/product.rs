@@ -3,6 +3,7 @@
 //! **The promise: only a finished search passes, and only a run of the exact model fails.** The chapter
 //! in `models/checker/fast/product/mod.rs` explains the search.
 
+use crate::check::goal_searches::Part;
 use crate::check::limits::memory_used;
 use crate::check::search::{self, POLL_INTERVAL};
 use crate::check::{covering, goal_searches};
@@ -60,6 +61,9 @@ pub(super) fn unsupported(bounds: &Bounds, options: &Options) -> Option<&'static
     requests.into_iter().find_map(|(is_asked, what)| is_asked.then_some(what))
 }
 
+/// Receives the progress of a search.
+pub(super) type Watch<'a> = &'a mut dyn FnMut(&CheckProgress);
+
 /// A check with the product search. Its bounds are [lifted](Bounds::lifted), and nothing in its options
 /// is [`unsupported`].
 pub(super) struct ProductCheck<'a> {
@@ -67,9 +71,11 @@ pub(super) struct ProductCheck<'a> {
     pub(super) options: &'a Options,
     /// The named model, if the check has its bounds.
     pub(super) model: Option<Named>,
+    /// Runs an exact search with other bounds, which makes assumptions of its own.
+    pub(super) search_part: fn(Part<'_>, &Options, Watch<'_>) -> Option<Report>,
     /// The counts that the search must find.
     pub(super) recorded: Option<ProductCounts>,
-    pub(super) watch: &'a mut dyn FnMut(&CheckProgress),
+    pub(super) watch: Watch<'a>,
 }
 
 /// The end of one product search.
@@ -242,7 +248,8 @@ impl ProductCheck<'_> {
             return;
         }
 
-        match goal_searches::search(model, self.options, self.watch) {
+        let search_part = &mut |part: Part<'_>| (self.search_part)(part, self.options, self.watch);
+        match goal_searches::search(model, search_part) {
             Ok(shown) if shown.missing.is_empty() => {
                 product.witnessed = shown.reached;
                 product.has_searched_goals = true;
