@@ -49,7 +49,12 @@ const LIVENESS: [&str; 5] =
     ["Recoverability", "Convergence", "TransferCompletes", "RequestsKept", "noop_committed"];
 
 /// The mutations that leave a cluster stuck, although their own check reports another property.
-const STUCK_BEYOND_THEIR_CHECK: [&str; 0] = [];
+const STUCK_BEYOND_THEIR_CHECK: [&str; 4] = [
+    "begin_heartbeats_before_the_snapshot",
+    "reject_entries_from_before_the_snapshot",
+    "start_elections_without_pre_votes",
+    "understate_log_in_request_vote",
+];
 
 /// The mutations that harm clients, although their header has no end-to-end check that shows it. The
 /// harm lies beyond the bounds of their check, or that check selects one property.
