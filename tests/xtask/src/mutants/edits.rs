@@ -49,11 +49,12 @@ const LIVENESS: [&str; 5] =
     ["Recoverability", "Convergence", "TransferCompletes", "RequestsKept", "noop_committed"];
 
 /// The mutations that leave a cluster stuck, although their own check reports another property.
-const STUCK_BEYOND_THEIR_CHECK: [&str; 4] = [
+const STUCK_BEYOND_THEIR_CHECK: [&str; 5] = [
     "begin_heartbeats_before_the_snapshot",
     "reject_entries_from_before_the_snapshot",
     "start_elections_without_pre_votes",
     "understate_log_in_request_vote",
+    "vote_only_for_smaller_ids",
 ];
 
 /// The mutations that harm clients, although their header has no end-to-end check that shows it. The
