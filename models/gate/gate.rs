@@ -22,6 +22,7 @@ use std::time::Duration;
 /// impl Property for NoLeader {
 ///     const NAME: &'static str = "NoLeader";
 ///     const READING: &'static str = "No server ever leads.";
+///     const CITATION: &'static str = "";
 ///     const CHECKS: &'static [Check] = &[Check::Server(|change| {
 ///         if change.after.state.role.is_leader() { Err("it leads".into()) } else { Ok(()) }
 ///     })];

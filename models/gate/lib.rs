@@ -9,9 +9,9 @@
 //! prints nothing. The gate can refute an edit, but its bounds are small, so a pass is no proof.
 //!
 //! # Reading order
-//! `features`, `models` and `liveness` (what the gate tries), `left_out`, `checks` (one search, simulation or inductive
-//! check), `plan` (their order), `schedule` (the threads), `own_rules`, `duty` and `judgement` (the rule for
-//! the verdict), then `run`.
+//! `features`, `models` and `liveness` (what the gate tries), `left_out`, `checks` (one search,
+//! simulation or inductive check), `plan` (their order), `schedule` (the threads), `own_rules`, `duty`
+//! and `judgement` (the rule for the verdict), then `run`.
 
 #[doc(hidden)]
 pub mod checks;
