@@ -8,14 +8,21 @@
 //! other checks follow a pass.
 
 use crate::checks::{Check, Ending, Induction, OwnProperties, Search, Simulation, Work};
-use crate::left_out::{CONVERGENCE, REQUESTS_KEPT};
+use crate::left_out::{CONVERGENCE, MINORITY_DOWN, NO_PRE_VOTE, REQUESTS_KEPT};
 use crate::{LeftOut, Record};
 use quorate_specification::is_local;
 use quorate_specification::properties::{Property, RequestsKept};
 use quorate_specification::recovery::RECOVERABILITY;
 
-/// The cheap named models that find the most violations of these rules.
-const MODELS: [&str; 5] = ["small", "pair", "pre-vote-4", "shipped-small", "learners"];
+/// The cheap named models that find the most violations of these rules, each with the features that
+/// it has.
+const MODELS: [(&str, &[&str]); 5] = [
+    ("small", &["command", "crash"]),
+    ("pair", &["command", "crash"]),
+    ("pre-vote-4", &["pre-vote", "snapshot"]),
+    ("shipped-small", &["change", "command", "read", "crash", "pre-vote", "transfer", "snapshot"]),
+    ("learners", &["change", "two-changes", "learner", "snapshot"]),
+];
 
 /// The limit of each search. No model reaches it with the unchanged core.
 const MAX_STATES: u64 = 100_000;
@@ -46,10 +53,14 @@ pub(crate) fn in_steps() -> Vec<Check> {
 }
 
 /// Returns the checks whose violations are real runs.
-pub(crate) fn in_runs() -> Vec<Check> {
+pub(crate) fn in_runs(left_out: &LeftOut) -> Vec<Check> {
     let mut checks = Vec::new();
-    for model in MODELS {
-        let search = Search { state_limit: Some(MAX_STATES), ..Search::named(model) };
+    for (model, _) in MODELS {
+        let search = Search {
+            state_limit: Some(MAX_STATES),
+            minority_down: !left_out.contains(MINORITY_DOWN),
+            ..Search::named(model)
+        };
         checks.push(Check::search(model, search));
     }
     for servers in [3, 5] {
@@ -67,14 +78,23 @@ pub(crate) fn shows_harm(record: &Record, left_out: &LeftOut) -> bool {
     }
     let Some(finding) = record.outcome.ending.finding() else { return false };
     match finding.violation.property {
-        // These checks use all features, and demand progress with a minority down and without
-        // Pre-Vote. So the cause of a stuck run may be what the user has left out.
-        RECOVERABILITY => {
-            left_out.names().iter().all(|name| [CONVERGENCE, REQUESTS_KEPT].contains(name))
-        }
+        RECOVERABILITY => !uses_what_is_left_out(&record.check, left_out),
         RequestsKept::NAME => !left_out.contains(REQUESTS_KEPT),
         property => !is_local(property),
     }
+}
+
+/// Returns whether something that the user has left out can be the cause of a stuck run in a check.
+fn uses_what_is_left_out(check: &Check, left_out: &LeftOut) -> bool {
+    let Some(search) = check.as_search() else {
+        // A simulation has all features, and demands progress with a minority down and without
+        // Pre-Vote.
+        return left_out.names().iter().any(|name| ![CONVERGENCE, REQUESTS_KEPT].contains(name));
+    };
+    let has_such_a_feature = MODELS
+        .iter()
+        .any(|(model, features)| *model == search.model.name && left_out.includes_any(features));
+    has_such_a_feature || (left_out.contains(NO_PRE_VOTE) && !search.bounds.pre_vote)
 }
 
 impl OwnRules {
@@ -96,7 +116,7 @@ impl OwnRules {
 
 #[cfg(test)]
 mod tests {
-    use super::{Check, Ending, LeftOut, OwnRules, Record, Search, shows_harm};
+    use super::{Check, Ending, LeftOut, MODELS, OwnRules, Record, Search, in_runs, shows_harm};
     use crate::Duty;
     use crate::checks::Outcome;
     use crate::testing::outcome_of;
@@ -124,21 +144,47 @@ mod tests {
         assert!(!shows_harm(&ended(Ending::Exhausted), &LeftOut::default()));
     }
 
+    /// Returns whether a violation of a property in one of the checks fails a gate without `name`.
+    fn is_harm(property: &'static str, check: &str, name: &str) -> bool {
+        let left_out = LeftOut::default().with(name).unwrap();
+        let mut record = wiped("CommittedDurable");
+        record.check = in_runs(&left_out).into_iter().find(|own| own.name == check).unwrap();
+        let Ending::Violated(finding) = &mut record.outcome.ending else { panic!("no violation") };
+        finding.violation.property = property;
+        shows_harm(&record, &left_out)
+    }
+
     #[test]
-    fn a_stuck_cluster_is_no_mere_remark_unless_something_is_left_out() {
-        let mut stuck = wiped("CommittedDurable");
-        let Ending::Violated(finding) = &mut stuck.outcome.ending else { panic!("no violation") };
-        finding.violation.property = "Recoverability";
+    fn a_stuck_cluster_is_a_mere_remark_only_if_its_check_uses_what_is_left_out() {
+        let is_harm = |check, name| is_harm("Recoverability", check, name);
+        assert!(is_harm("learners", "transfer"));
+        assert!(!is_harm("learners", "change"));
 
-        let without = |name| LeftOut::default().with(name).unwrap();
-        assert!(shows_harm(&stuck, &LeftOut::default()));
-        assert!(shows_harm(&stuck, &without("convergence")));
-        assert!(!shows_harm(&stuck, &without("minority-down")));
+        assert!(is_harm("pre-vote-4", "no-pre-vote"));
+        assert!(!is_harm("learners", "no-pre-vote"));
 
-        let Ending::Violated(finding) = &mut stuck.outcome.ending else { panic!("no violation") };
-        finding.violation.property = "RequestsKept";
-        assert!(shows_harm(&stuck, &without("minority-down")));
-        assert!(!shows_harm(&stuck, &without("requests-kept")));
+        assert!(is_harm("rare-inputs-3", "convergence"));
+        assert!(!is_harm("rare-inputs-3", "transfer"));
+    }
+
+    #[test]
+    fn no_search_keeps_a_minority_down_if_that_is_left_out() {
+        let checks = in_runs(&LeftOut::default().with("minority-down").unwrap());
+        assert!(checks.iter().filter_map(Check::as_search).all(|search| !search.minority_down));
+        assert!(is_harm("Recoverability", "learners", "minority-down"));
+    }
+
+    #[test]
+    fn a_forgotten_request_is_harm_unless_that_is_left_out() {
+        assert!(is_harm("RequestsKept", "pair", "minority-down"));
+        assert!(!is_harm("RequestsKept", "pair", "requests-kept"));
+    }
+
+    #[test]
+    fn each_listed_feature_exists() {
+        for feature in MODELS.iter().flat_map(|(_, features)| *features) {
+            assert!(LeftOut::default().with(feature).is_some(), "{feature}");
+        }
     }
 
     #[test]

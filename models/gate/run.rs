@@ -115,7 +115,7 @@ impl<'a> Run<'a> {
                 self.check_own_rules(own_rules::in_steps())?;
                 (self.observer)(Event::OwnRules(&self.own_rules));
             }
-            Phase::OwnRulesInRuns => self.check_own_rules(own_rules::in_runs())?,
+            Phase::OwnRulesInRuns => self.check_own_rules(own_rules::in_runs(self.left_out))?,
             Phase::FirstSimulation | Phase::Promised => self.run_planned(phase, Duty::Tried)?,
             Phase::BasicLiveness | Phase::Liveness => self.run_planned(phase, Duty::Promised)?,
             Phase::Round(_) => {
