@@ -62,6 +62,9 @@ const PAGE: &str = "README.md";
 /// Builds the command. The profile and the features follow.
 const BUILD: [&str; 4] = ["build", "--quiet", "--locked", "--bin=quorate"];
 
+/// Makes a build incremental. Its profile does not suffice: cargo ignores that if `CI` is set.
+const INCREMENTAL: (&str, &str) = ("CARGO_INCREMENTAL", "1");
+
 /// A place and a way to build mutations.
 struct Builds {
     /// The folder in `target` with the copy of the source tree and its build output.
@@ -471,8 +474,7 @@ impl Runner {
         if subcommands == Subcommands::OfTheChecker {
             cargo.arg("--no-default-features");
         }
-        // CI systems set this variable to 0, and it overrides the profile.
-        cargo.env_remove("CARGO_INCREMENTAL");
+        cargo.envs([INCREMENTAL]);
         cargo.current_dir(self.tree.path()).env("CARGO_TARGET_DIR", &self.build);
         forget_package(&mut cargo);
         match cargo.status() {

@@ -157,7 +157,7 @@ fn cargo_check(tree: &Tree, build: &Path, packages: &BTreeSet<PathBuf>) -> Resul
     if packages.contains(Path::new(COMMAND)) {
         cargo.arg("--bin=quorate");
     }
-    cargo.env("CARGO_TARGET_DIR", build).env("CARGO_INCREMENTAL", "1");
+    cargo.env("CARGO_TARGET_DIR", build).envs([super::INCREMENTAL]);
     forget_package(&mut cargo);
     let output = cargo.output().map_err(|error| format!("cargo: {error}"))?;
     if output.status.success() {

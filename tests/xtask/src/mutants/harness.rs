@@ -24,7 +24,7 @@ const UNIT_WORD: &str = "unit";
 
 /// Makes the builds of tests incremental, so that cargo compiles only what a patch changes.
 const INCREMENTAL: [(&str, &str); 2] =
-    [("CARGO_INCREMENTAL", "1"), ("CARGO_PROFILE_TEST_CODEGEN_UNITS", "256")];
+    [super::INCREMENTAL, ("CARGO_PROFILE_TEST_CODEGEN_UNITS", "256")];
 
 /// Returns the test command and the names of the tests, unless the patch names a check.
 pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {

@@ -99,8 +99,7 @@ fn must_fail(runner: &Runner, patch: &Path, model: &str, verdict: &str) -> Resul
 fn check(runner: &Runner, model: &str) -> (bool, String) {
     let mut cargo = Command::new("cargo");
     cargo.args(["thin-model", model]).current_dir(runner.tree.path());
-    // CI systems set `CARGO_INCREMENTAL` to 0, and it overrides the profile.
-    cargo.env("CARGO_TARGET_DIR", &runner.build).env_remove("CARGO_INCREMENTAL");
+    cargo.env("CARGO_TARGET_DIR", &runner.build).envs([super::INCREMENTAL]);
     forget_package(&mut cargo);
     capture(&format!("cargo thin-model {model}"), cargo)
 }
