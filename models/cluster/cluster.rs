@@ -1,10 +1,10 @@
 //! The state of a cluster, and how each action changes it.
 
 use crate::{
-    Action, ActionResult, BeforeStep, Clients, Command, Disk, Effects, Envelope, History,
-    InvalidAction, Network, Server, ServerStep, Setup, State, WaitingKind,
+    Action, ActionResult, BeforeStep, Clients, Disk, Effects, Envelope, History, InvalidAction,
+    Network, Observation, Server, ServerStep, Setup, State, observe,
 };
-use quorate_core::{Index, Input, Parameters, Proposal, RequestId, ServerId, step_into};
+use quorate_core::{Index, Parameters, RequestId, ServerId};
 
 /// Servers, network, clients and history. Two clusters that differ in any of them are different
 /// states of the exhaustive check.
@@ -55,36 +55,78 @@ impl Cluster {
         parameters: &Parameters,
         action: &Action,
     ) -> Result<ActionResult, InvalidAction> {
+        self.must_be_possible(action)?;
+        self.change_network(action);
+        let Some(id) = action.server() else { return Ok(ActionResult::default()) };
+
+        let place = self.place(id)?;
+        let Cluster { servers, network, clients, history } = self;
+        let server = &mut servers[place];
+        let before = BeforeStep::of(&server.state);
+        let mut effects = Effects::default();
+        let synced = server.perform(parameters, action, &mut effects);
+
+        // Each message waits for an action of its own.
+        for envelope in &effects.send {
+            network.send(envelope.clone());
+        }
+        let record = &mut |seen: Observation<_>| seen.record(history, clients);
+        observe(action, before, &server.state, &effects, |log| log, record);
+
+        let step = (!action.kind().restarts()).then_some(ServerStep { server: id, effects });
+        Ok(ActionResult { synced, step })
+    }
+
+    /// Fails unless an action is possible in this state.
+    fn must_be_possible(&self, action: &Action) -> Result<(), InvalidAction> {
         match action {
-            Action::ElectionTimeout(id) => self.step(parameters, *id, Input::ElectionTimeout),
-            Action::HeartbeatTimeout(id) => self.step(parameters, *id, Input::HeartbeatTimeout),
-            Action::Deliver(envelope) => {
-                self.can_arrive(envelope)?;
-                self.take(envelope)?;
-                self.step(parameters, envelope.to, Input::Receive(envelope.clone()))
-            }
-            Action::Duplicate(envelope) => {
-                self.can_arrive(envelope)?;
-                if !self.network.carries(envelope) {
-                    return Err(InvalidAction::NotInFlight(envelope.clone()));
+            Action::ElectionTimeout(server)
+            | Action::HeartbeatTimeout(server)
+            | Action::Change { server, .. }
+            | Action::Transfer { server, .. }
+            | Action::Wipe(server) => self.place(*server).map(drop),
+            Action::Deliver(envelope) | Action::Duplicate(envelope) => {
+                self.place(envelope.to)?;
+                if self.network.is_cut(envelope) {
+                    return Err(InvalidAction::IsCut(envelope.from, envelope.to));
                 }
-                self.step(parameters, envelope.to, Input::Receive(envelope.clone()))
+                self.must_carry(envelope)
             }
-            Action::Drop(envelope) => self.lose(envelope),
-            Action::Sync { server, count } => self.sync(parameters, *server, *count),
-            Action::Crash { server, keep } => self.crash(*server, *keep),
-            Action::Propose { server, requests } => self.propose(parameters, *server, requests),
-            Action::Read { server, request } => self.read(parameters, *server, *request),
-            Action::Change { server, next } => {
-                self.step(parameters, *server, Input::Change((*next).into()))
+            Action::Drop(envelope) => {
+                self.must_be_faulty()?;
+                self.must_carry(envelope)
             }
-            Action::Transfer { server, successor } => {
-                self.step(parameters, *server, Input::Transfer(*successor))
+            Action::Sync { server, count } => self.must_have_writes(*server, *count, 1),
+            Action::Crash { server, keep } => self.must_have_writes(*server, *keep, 0),
+            Action::Propose { server, requests } => self.must_be_next(*server, requests),
+            Action::Read { server, request } => self.must_be_next(*server, &[*request]),
+            Action::Cut { from, to } => {
+                self.must_be_faulty()?;
+                self.place(*from)?;
+                self.place(*to).map(drop)
             }
-            Action::Cut { from, to } => self.cut(*from, *to),
-            Action::Heal => self.heal(),
-            Action::Compact { server, index } => self.compact(parameters, *server, *index),
-            Action::Wipe(id) => self.wipe(*id),
+            Action::Heal => self.must_be_faulty(),
+            Action::Compact { server, index } => self.must_have_applied(*server, *index),
+        }
+    }
+
+    /// Does to the network what an action does before any server takes a step.
+    fn change_network(&mut self, action: &Action) {
+        match action {
+            Action::Deliver(envelope) | Action::Drop(envelope) => drop(self.network.take(envelope)),
+            Action::Cut { from, to } => drop(self.network.cuts.insert((*from, *to))),
+            Action::Heal => self.network.cuts.clear(),
+            Action::ElectionTimeout(_)
+            | Action::HeartbeatTimeout(_)
+            | Action::Duplicate(_)
+            | Action::Sync { .. }
+            | Action::Crash { .. }
+            | Action::Propose { .. }
+            | Action::Read { .. }
+            | Action::Change { .. }
+            | Action::Transfer { .. }
+            | Action::Compact { .. }
+            | Action::Wipe(_) => {}
         }
     }
 
@@ -94,136 +136,39 @@ impl Cluster {
         if place < self.servers.len() { Ok(place) } else { Err(InvalidAction::NoSuchServer(id)) }
     }
 
-    /// Takes a step of one server and performs its effects.
-    fn step(
-        &mut self,
-        parameters: &Parameters,
-        id: ServerId,
-        input: Input<Command>,
-    ) -> Result<ActionResult, InvalidAction> {
-        let place = self.place(id)?;
-        let server = &mut self.servers[place];
-        let before = BeforeStep::of(&server.state);
-        let mut effects = Effects::default();
-        step_into(parameters, &mut server.state, input, &mut effects);
-
-        // Each write and message waits for an action of its own.
-        if let Some(write) = &effects.write {
-            server.disk.issue(write.clone());
-        }
-        for envelope in &effects.send {
-            self.network.send(envelope.clone());
-        }
-        for reply in &effects.reply {
-            self.clients.receive(reply);
-        }
-
-        effects.replaced.clear();
-        let step = ServerStep { server: id, effects };
-        self.history.note_step(before, &server.state, &step);
-        Ok(ActionResult { synced: Vec::new(), step: Some(step) })
-    }
-
-    /// Checks that the receiver exists and that the connection is not cut.
-    fn can_arrive(&self, envelope: &Envelope) -> Result<(), InvalidAction> {
-        self.place(envelope.to)?;
-        match self.network.is_cut(envelope) {
-            true => Err(InvalidAction::IsCut(envelope.from, envelope.to)),
-            false => Ok(()),
-        }
-    }
-
-    fn lose(&mut self, envelope: &Envelope) -> Result<ActionResult, InvalidAction> {
-        self.must_be_faulty()?;
-        self.take(envelope)?;
-        Ok(ActionResult::default())
-    }
-
-    /// Removes a message from the network.
-    fn take(&mut self, envelope: &Envelope) -> Result<(), InvalidAction> {
-        match self.network.take(envelope) {
+    fn must_carry(&self, envelope: &Envelope) -> Result<(), InvalidAction> {
+        match self.network.carries(envelope) {
             true => Ok(()),
             false => Err(InvalidAction::NotInFlight(envelope.clone())),
         }
     }
 
-    fn sync(
-        &mut self,
-        parameters: &Parameters,
+    /// Fails unless an action names at least `least` writes, and no more than are pending.
+    fn must_have_writes(
+        &self,
         id: ServerId,
-        count: usize,
-    ) -> Result<ActionResult, InvalidAction> {
-        let place = self.place(id)?;
-        let disk = &mut self.servers[place].disk;
-        let pending_writes = disk.pending_writes.len();
-        if count == 0 || count > pending_writes {
-            return Err(InvalidAction::Writes { named: count, pending_writes });
+        named: usize,
+        least: usize,
+    ) -> Result<(), InvalidAction> {
+        let pending_writes = self.servers[self.place(id)?].disk.pending_writes.len();
+        if named < least || named > pending_writes {
+            return Err(InvalidAction::Writes { named, pending_writes });
         }
-
-        let synced = disk.sync(count);
-        let result = self.step(parameters, id, Input::Persisted(count))?;
-        Ok(ActionResult { synced, ..result })
+        Ok(())
     }
 
-    fn crash(&mut self, id: ServerId, keep: usize) -> Result<ActionResult, InvalidAction> {
-        let place = self.place(id)?;
-        let disk = &mut self.servers[place].disk;
-        let pending_writes = disk.pending_writes.len();
-        if keep > pending_writes {
-            return Err(InvalidAction::Writes { named: keep, pending_writes });
-        }
-        let synced = disk.crash(keep);
-        self.restart(place);
-        Ok(ActionResult { synced, step: None })
-    }
-
-    /// Restarts a server with the content of its disk.
-    fn restart(&mut self, place: usize) {
-        let server = &mut self.servers[place];
-        server.restart();
-        self.clients.forget_server(server.state.id);
-    }
-
-    fn propose(
-        &mut self,
-        parameters: &Parameters,
-        id: ServerId,
-        requests: &[RequestId],
-    ) -> Result<ActionResult, InvalidAction> {
+    /// Fails unless there are requests for a server, and their ids follow the last one.
+    fn must_be_next(&self, id: ServerId, requests: &[RequestId]) -> Result<(), InvalidAction> {
         self.place(id)?;
         if requests.is_empty() {
             return Err(InvalidAction::NoRequest);
         }
-        let first = self.next_request().0;
-        for (named, next) in requests.iter().zip(first..) {
-            self.must_be_next(*named, RequestId(next))?;
+        for (&named, next) in requests.iter().zip((self.next_request().0..).map(RequestId)) {
+            if named != next {
+                return Err(InvalidAction::Request { named, next });
+            }
         }
-
-        // All ids are checked first, because an invalid action must leave the cluster unchanged.
-        let mut proposals = Vec::with_capacity(requests.len());
-        for request in requests {
-            self.clients.issue(*request, id, WaitingKind::Write);
-            proposals.push(Proposal { request: *request, command: Command(request.0) });
-        }
-        self.step(parameters, id, Input::Propose(proposals))
-    }
-
-    fn read(
-        &mut self,
-        parameters: &Parameters,
-        id: ServerId,
-        request: RequestId,
-    ) -> Result<ActionResult, InvalidAction> {
-        self.place(id)?;
-        self.must_be_next(request, self.next_request())?;
-
-        let must_see = self.history.published_index();
-        self.clients.issue(request, id, WaitingKind::Read { must_see });
-        self.step(parameters, id, Input::Read(request))
-    }
-
-    fn must_be_next(&self, named: RequestId, next: RequestId) -> Result<(), InvalidAction> {
-        if named == next { Ok(()) } else { Err(InvalidAction::Request { named, next }) }
+        Ok(())
     }
 
     fn must_be_faulty(&self) -> Result<(), InvalidAction> {
@@ -233,45 +178,15 @@ impl Cluster {
         }
     }
 
-    fn cut(&mut self, from: ServerId, to: ServerId) -> Result<ActionResult, InvalidAction> {
-        self.must_be_faulty()?;
-        self.place(from)?;
-        self.place(to)?;
-        self.network.cuts.insert((from, to));
-        Ok(ActionResult::default())
-    }
-
-    fn heal(&mut self) -> Result<ActionResult, InvalidAction> {
-        self.must_be_faulty()?;
-        self.network.cuts.clear();
-        Ok(ActionResult::default())
-    }
-
-    fn compact(
-        &mut self,
-        parameters: &Parameters,
-        id: ServerId,
-        index: Index,
-    ) -> Result<ActionResult, InvalidAction> {
-        let place = self.place(id)?;
-        let Server { state, disk } = &mut self.servers[place];
+    fn must_have_applied(&self, id: ServerId, named: Index) -> Result<(), InvalidAction> {
+        let state = &self.servers[self.place(id)?].state;
         let snapshot = state.log.snapshot().last.index;
         let last_applied = state.last_applied;
         // As in the core, the index may lie inside a snapshot that has overtaken this one.
-        if index > last_applied {
-            return Err(InvalidAction::Compaction { named: index, snapshot, last_applied });
+        if named > last_applied {
+            return Err(InvalidAction::Compaction { named, snapshot, last_applied });
         }
-
-        // The snapshot is durable before the core learns of it.
-        disk.log.compact(index);
-        self.step(parameters, id, Input::Compact(index))
-    }
-
-    fn wipe(&mut self, id: ServerId) -> Result<ActionResult, InvalidAction> {
-        let place = self.place(id)?;
-        self.servers[place].disk = Disk::default();
-        self.restart(place);
-        Ok(ActionResult::default())
+        Ok(())
     }
 }
 

@@ -103,19 +103,26 @@ const FIRST: [ActionKind; 6] = [
     ActionKind::Wipe,
 ];
 
-impl Cluster {
+impl Server {
     /// Returns the sync or snapshot that must come before any other action.
+    #[doc(hidden)]
     pub fn due_action(&self, sync: SyncGranularity, snapshots: Snapshots) -> Option<Action> {
         self.due_sync(sync).or_else(|| self.due_snapshot(snapshots))
     }
 
-    /// Returns the sync that must come before any other action, if writes finish immediately and
-    /// one is pending.
+    /// Returns the sync that must come first, if writes finish immediately and one is pending.
     fn due_sync(&self, sync: SyncGranularity) -> Option<Action> {
-        let has_writes = |server: &&Server| !server.disk.pending_writes.is_empty();
-        let server =
-            self.servers.iter().find(has_writes).filter(|_| sync == SyncGranularity::Immediate)?;
-        Some(Action::Sync { server: server.state.id, count: server.disk.pending_writes.len() })
+        let count = self.disk.pending_writes.len();
+        let is_due = sync == SyncGranularity::Immediate && count > 0;
+        is_due.then_some(Action::Sync { server: self.state.id, count })
+    }
+}
+
+impl Cluster {
+    /// Returns the sync or snapshot that must come before any other action.
+    pub fn due_action(&self, sync: SyncGranularity, snapshots: Snapshots) -> Option<Action> {
+        let due_sync = self.servers.iter().find_map(|server| server.due_sync(sync));
+        due_sync.or_else(|| self.servers.iter().find_map(|server| server.due_snapshot(snapshots)))
     }
 
     /// Adds every possible action that is among `choices` to `out`. The order depends only on the
@@ -136,8 +143,10 @@ impl Cluster {
         self.add_network_actions(choices, out);
     }
 
-    /// Adds the actions of one kind that are possible at a server.
-    fn add_server_actions(
+    /// Adds the actions of one kind that are possible at a server. Of the cluster, it reads only the
+    /// ids of the servers and of the next request.
+    #[doc(hidden)]
+    pub fn add_server_actions(
         &self,
         kind: ActionKind,
         server: &Server,

@@ -14,11 +14,8 @@
 //! In Raft both happen at once. They differ in a variant whose followers commit before their leader.
 //! A leader's commit counts like its answer to a client, so a stale read shows without any write.
 
-use crate::{Entry, Log, Server, ServerStep, State};
-use quorate_core::{
-    AbstractAction, Event, Index, LogPosition, Membership, Message, Outcome, Payload, Role,
-    ServerId, ServerSet, Snapshot, Term,
-};
+use crate::{Entry, Log, Server, State};
+use quorate_core::{Index, LogPosition, Membership, Payload, ServerId, ServerSet, Snapshot, Term};
 use std::collections::BTreeMap;
 
 /// The recorded events.
@@ -92,93 +89,43 @@ impl History {
         Index(published(&self.committed).len() as u64)
     }
 
-    /// Records a step. `state` is the state after it.
-    #[doc(hidden)]
-    pub fn note_step(&mut self, before: BeforeStep, state: &State, step: &ServerStep) {
-        self.note_elections(state, step);
-
-        if let Some(index) = before.leader_commit(state) {
-            self.note_commit(state, state.current_term, index);
-        }
-        if let Some(applied) = step.effects.apply {
-            self.note_applied(state, applied.last);
-        }
-
-        // Answers come last, because they publish only entries that are already recorded.
-        for reply in &step.effects.reply {
-            match reply.outcome {
-                Outcome::Written(index) => self.note_answer(state.current_term, index),
-                // A read sees the whole state machine, which may be ahead of its read index.
-                Outcome::Readable(_) => self.note_answer(state.current_term, state.last_applied),
-                Outcome::NotLeader(_)
-                | Outcome::Busy
-                | Outcome::Unknown
-                | Outcome::ReadFailed(_) => {}
-            }
-        }
-    }
-
-    /// Records the votes and the leaders of a step.
-    #[doc(hidden)]
-    pub fn note_elections(&mut self, state: &State, step: &ServerStep) {
-        for envelope in &step.effects.send {
-            if matches!(envelope.message, Message::VoteGranted) {
-                self.note_vote(envelope.term, envelope.from, envelope.to);
-            }
-        }
-        if let Role::Candidate(candidate) = &state.role
-            && candidate.votes.contains(state.id)
-        {
-            self.note_vote(state.current_term, state.id, state.id);
-        }
-
-        // An edited core may lead without reporting it.
-        if state.role.is_leader() {
-            self.leaders.entry(state.current_term).or_default().insert(state.id);
-        }
-        for event in &step.effects.events {
-            if let Event::Performed(AbstractAction::BecomeLeader { server, term, votes }) = event {
-                self.leaders.entry(*term).or_default().insert(*server);
-                if votes.contains(*server) {
-                    self.note_vote(*term, *server, *server);
-                }
-            }
-        }
-    }
-
-    fn note_vote(&mut self, term: Term, voter: ServerId, candidate: ServerId) {
+    pub(crate) fn note_vote(&mut self, term: Term, voter: ServerId, candidate: ServerId) {
         self.votes.entry((term, voter)).or_default().insert(candidate);
     }
 
+    pub(crate) fn note_leader(&mut self, term: Term, server: ServerId) {
+        self.leaders.entry(term).or_default().insert(server);
+    }
+
     /// Records that a leader has committed its log up to an index, which publishes these entries.
-    pub(crate) fn note_commit(&mut self, leader: &State, term: Term, index: Index) {
+    pub(crate) fn note_commit(&mut self, log: &Log, term: Term, index: Index) {
         // All entries in the snapshot were committed before.
         for known in self.committed.iter_mut().take(index.0 as usize) {
             known.term = known.term.min(term);
         }
-        self.extend(leader, term, index);
+        self.extend(log, term, index);
     }
 
     /// Records the entries that a server is the first to apply, without publishing them.
-    fn note_applied(&mut self, state: &State, index: Index) {
+    pub(crate) fn note_applied(&mut self, log: &Log, index: Index) {
         // A snapshot does not show its entries. `StateMachineSafety` reports one with unknown ones.
-        if state.log.snapshot().last.index <= self.commit_index() {
-            self.extend(state, UNPUBLISHED, index);
+        if log.snapshot().last.index <= self.commit_index() {
+            self.extend(log, UNPUBLISHED, index);
         }
     }
 
     /// Publishes the entries up to an index, from which a server has answered a client.
-    fn note_answer(&mut self, term: Term, index: Index) {
+    pub(crate) fn note_answer(&mut self, term: Term, index: Index) {
         let already = published(&self.committed).len();
         for known in self.committed.iter_mut().take(index.0 as usize).skip(already) {
             known.term = term;
         }
     }
 
-    /// Adds the entries of a server up to an index, as far as they are new.
-    fn extend(&mut self, state: &State, term: Term, index: Index) {
+    /// Adds the entries of a log up to an index, as far as they are new.
+    fn extend(&mut self, log: &Log, term: Term, index: Index) {
         let known = self.commit_index();
-        let entries = state.log.after(known, index.beyond(known) as usize);
+        let entries = log.after(known, index.beyond(known) as usize);
         let committed = entries.map(|entry| Committed { entry: entry.clone(), term });
         self.committed.extend(committed);
     }
@@ -220,7 +167,7 @@ impl History {
                 history.note_vote(disk.term, state.id, candidate);
             }
             if state.role.is_leader() {
-                history.leaders.entry(state.current_term).or_default().insert(state.id);
+                history.note_leader(state.current_term, state.id);
             }
         }
         history
@@ -242,7 +189,7 @@ impl History {
                 for log in [&server.disk.log, &state.log] {
                     history.assume_snapshot(log.snapshot(), term, &servers);
                 }
-                history.note_commit(state, term, state.commit_index);
+                history.note_commit(&state.log, term, state.commit_index);
             }
         }
         history

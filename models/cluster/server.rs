@@ -1,6 +1,6 @@
 //! A server of the cluster, and the result of its steps.
 
-use crate::{Command, Disk, Effects, State};
+use crate::{Action, Command, Disk, Effects, State};
 use quorate_core::{AbstractAction, Input, Parameters, ServerId};
 
 /// A server and its disk.
@@ -13,6 +13,52 @@ pub struct Server {
 }
 
 impl Server {
+    /// Performs this server's part of a possible action: the change of its disk, and then a step or a
+    /// restart. Fills the empty `effects`, and returns the abstract actions of the writes that have
+    /// become durable.
+    #[doc(hidden)]
+    pub fn perform(
+        &mut self,
+        parameters: &Parameters,
+        action: &Action,
+        effects: &mut Effects,
+    ) -> Vec<AbstractAction> {
+        let synced = self.change_disk(action);
+        match action.input() {
+            Some(input) => step_core(parameters, &mut self.state, input, effects),
+            None => self.restart(),
+        }
+
+        // Each write waits for an action of its own.
+        if let Some(write) = &effects.write {
+            self.disk.issue(write.clone());
+        }
+        effects.replaced.clear();
+        synced
+    }
+
+    /// Does to the disk what happens before the core learns of an action.
+    fn change_disk(&mut self, action: &Action) -> Vec<AbstractAction> {
+        match *action {
+            Action::Sync { count, .. } => return self.disk.sync(count),
+            Action::Crash { keep, .. } => return self.disk.crash(keep),
+            Action::Compact { index, .. } => drop(self.disk.log.compact(index)),
+            Action::Wipe(_) => self.disk = Disk::default(),
+            Action::ElectionTimeout(_)
+            | Action::HeartbeatTimeout(_)
+            | Action::Deliver(_)
+            | Action::Duplicate(_)
+            | Action::Drop(_)
+            | Action::Propose { .. }
+            | Action::Read { .. }
+            | Action::Cut { .. }
+            | Action::Heal
+            | Action::Change { .. }
+            | Action::Transfer { .. } => {}
+        }
+        Vec::new()
+    }
+
     /// Replaces the state by the one that the server recovers from its disk.
     #[doc(hidden)]
     pub fn restart(&mut self) {

@@ -1,6 +1,6 @@
 //! The policy for taking snapshots in a check or simulation.
 
-use crate::{Action, Cluster, Server};
+use crate::{Action, Server};
 use quorate_core::Index;
 
 /// When servers take snapshots. Each snapshot ends with the last applied entry.
@@ -34,15 +34,13 @@ impl Server {
         let last_applied = self.state.last_applied;
         (last_applied > self.state.log.snapshot().last.index).then_some(last_applied)
     }
-}
 
-impl Cluster {
     /// Returns the snapshot that must come before any other action, if snapshots are immediate and
-    /// a log has applied entries.
+    /// the log has applied entries.
     pub(crate) fn due_snapshot(&self, snapshots: Snapshots) -> Option<Action> {
-        let mut servers = self.servers.iter().filter(|_| snapshots == Snapshots::Immediate);
-        servers.find_map(|server| {
-            Some(Action::Compact { server: server.state.id, index: server.next_snapshot()? })
-        })
+        if snapshots != Snapshots::Immediate {
+            return None;
+        }
+        Some(Action::Compact { server: self.state.id, index: self.next_snapshot()? })
     }
 }

@@ -39,6 +39,9 @@ pub(crate) fn gap_of(duty: Duty, ending: &Ending, halt: Option<NotRun>) -> Optio
         (Ending::Exhausted | Ending::Safe | Ending::Simulated | Ending::Kept, _) => None,
         (Ending::Violated(_), _) => None,
 
+        // The verdict says that it leaves this model out.
+        (Ending::NotRun(NotRun::NoProductSearch), _) => None,
+
         (Ending::Vacuous(_), Duty::Promised) => Some(Gap::Vacuous),
         (Ending::Vacuous(_), Duty::Tried | Duty::Optional) => None,
 
@@ -66,6 +69,6 @@ pub(crate) const fn gap_of_halt(why: NotRun) -> Gap {
     match why {
         NotRun::Budget => Gap::Time,
         NotRun::Interrupted => Gap::Interrupt,
-        NotRun::Violation | NotRun::LaterRound => Gap::Undecided,
+        NotRun::Violation | NotRun::LaterRound | NotRun::NoProductSearch => Gap::Undecided,
     }
 }

@@ -26,6 +26,13 @@ pub(crate) struct Feature {
     pub(crate) growth: f64,
 }
 
+impl Feature {
+    /// Returns whether no model can have both features.
+    pub(crate) fn excludes(&self, other: &Feature) -> bool {
+        self.family.is_some() && self.family == other.family
+    }
+}
+
 /// A group of features that exclude each other.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Family {

@@ -75,8 +75,8 @@ impl Gate {
         self
     }
 
-    /// Sets whether `small-cluster`, and each feature and each pair of features on three servers,
-    /// must be searched to the end. By default they must; anything else weakens a pass.
+    /// Sets whether `small-cluster`, each feature and each pair of features on three servers, and each
+    /// feature on four must be searched to the end. By default they must; anything else weakens a pass.
     pub fn exhaust(mut self, exhausts: bool) -> Gate {
         self.extent.exhausts = exhausts;
         self

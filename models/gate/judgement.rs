@@ -151,6 +151,7 @@ mod tests {
             (Ending::UnknownParts(Vec::new()), [Some(Undecided); 3]),
             (Ending::NotRun(NotRun::Budget), [Some(Time), Some(Time), None]),
             (Ending::NotRun(NotRun::Interrupted), [Some(Interrupt), Some(Interrupt), None]),
+            (Ending::NotRun(NotRun::NoProductSearch), [None; 3]),
             (Ending::NotRun(NotRun::LaterRound), [Some(Undecided), Some(Undecided), None]),
         ];
         let passed = record(Duty::Promised, Ending::Exhausted);

@@ -66,7 +66,8 @@ impl LeftOut {
         for feature in FEATURES.iter().map(|feature| feature.name) {
             let has_ended_with_it = |record: &&mut Record| {
                 let ending = &record.outcome.ending;
-                let has_ended = matches!(ending, Ending::Exhausted | Ending::Vacuous(_));
+                let has_ended =
+                    matches!(ending, Ending::Exhausted | Ending::Safe | Ending::Vacuous(_));
                 let is_demanded = !record.is_liveness && !self.includes_any(&record.features);
                 has_ended && is_demanded && record.features.contains(&feature)
             };

@@ -1,7 +1,7 @@
 //! The models of the gate: one for each feature and each pair of features on each small cluster,
-//! the cheap triples of features, and the named models.
+//! the triples of features on three servers, and the named models.
 
-use crate::checks::{Check, Evidence, OwnProperties, Requirement, Search};
+use crate::checks::{Check, Evidence, OwnProperties, Requirement, Search, Shortcut};
 use crate::features::{FEATURES, Family, Feature};
 use quorate_cluster::{NetworkKind, SyncGranularity, cold_sort};
 use quorate_models::{Bounds, Engine, Mode, NAMED, Named};
@@ -29,11 +29,22 @@ pub(crate) const IN_EACH_TRIPLE: &str = "command";
 /// The size of the clusters with triples: the smallest in which a majority can leave a server out.
 const SERVERS_OF_TRIPLES: u8 = 3;
 
-/// The estimated size of the largest model with a triple.
+/// The estimated size of the largest model with a triple that the usual rounds may take.
 const MAX_SIZE_OF_TRIPLES: u64 = 2_000_000;
 
 /// The size of the clusters on which each feature and each pair is promised.
 const SERVERS_OF_PROMISE: u8 = 3;
+
+/// The size of the clusters on which each feature is promised too, if the product search applies.
+const SERVERS_OF_WIDER_PROMISE: u8 = 4;
+
+/// The size of the smallest clusters that the product search tries. Smaller ones take milliseconds.
+const SERVERS_OF_SHORTCUT: u8 = 3;
+
+/// The steps of the core that the product search may take for each estimated state of a model, and
+/// besides. The unchanged core needs at most a third of that.
+const STEPS_PER_STATE: u64 = 20;
+const SPARE_STEPS: u64 = 3_000_000;
 
 /// The estimated size of `single`, the only model of seven rounds in which a leader refuses a read. Its
 /// recorded count is twice that, because it includes the refinement.
@@ -43,7 +54,7 @@ const SIZE_OF_SINGLE: u64 = 57_342;
 const SMALL_CLUSTER: &str = "small-cluster";
 
 /// The estimated size of `small-cluster`, whose product search counts no states.
-const SIZE_OF_SMALL_CLUSTER: u64 = 15_000_000;
+const SIZE_OF_SMALL_CLUSTER: u64 = 2_000_000;
 
 /// The goals that each generated model must reach.
 const BASE_GOALS: [&str; 2] = ["noop_committed", "leader_after_leader"];
@@ -70,6 +81,8 @@ pub(crate) struct Model {
 pub(crate) enum Origin {
     Generated,
     Named,
+    /// It has three features, and only a gate that searches longer takes it.
+    Further,
     /// It belongs to no round, because only the product search can finish it.
     SmallCluster,
     /// It is checked for liveness, before the rounds.
@@ -83,13 +96,14 @@ pub(crate) fn generated() -> Vec<Model> {
     let mut models = Vec::new();
     for servers in SERVERS {
         for features in combinations() {
-            let is_promised = servers == SERVERS_OF_PROMISE && features.len() <= 2;
             let usual = enabled(&features, servers, &BASE);
             for bounds in clusters(&features, &usual) {
-                let is_cheap = servers == SERVERS_OF_TRIPLES
-                    && estimated_size(&features, &bounds) <= MAX_SIZE_OF_TRIPLES;
-                if features.len() <= 2 || is_cheap {
-                    let is_promised = is_promised && bounds == usual;
+                if features.len() <= 2 || is_cheap_triple(&features, &bounds) {
+                    let is_promised = match servers {
+                        SERVERS_OF_PROMISE => features.len() <= 2 && bounds == usual,
+                        SERVERS_OF_WIDER_PROMISE => features.len() == 1,
+                        _ => false,
+                    };
                     models.push(Model { is_promised, ..Model::of_features(&features, &bounds) });
                 }
             }
@@ -97,6 +111,29 @@ pub(crate) fn generated() -> Vec<Model> {
     }
     cold_sort(&mut models, |model| model.size);
     models
+}
+
+/// Returns the models with three features that are not among the [`generated`] ones, the smallest first.
+pub(crate) fn further_triples() -> Vec<Model> {
+    let mut models = Vec::new();
+    for features in triples() {
+        for bounds in clusters(&features, &enabled(&features, SERVERS_OF_TRIPLES, &BASE)) {
+            if !is_cheap_triple(&features, &bounds) {
+                models.push(Model {
+                    origin: Origin::Further,
+                    ..Model::of_features(&features, &bounds)
+                });
+            }
+        }
+    }
+    cold_sort(&mut models, |model| model.size);
+    models
+}
+
+fn is_cheap_triple(features: &[&Feature], bounds: &Bounds) -> bool {
+    bounds.servers == SERVERS_OF_TRIPLES
+        && features.iter().any(|feature| feature.name == IN_EACH_TRIPLE)
+        && estimated_size(features, bounds) <= MAX_SIZE_OF_TRIPLES
 }
 
 /// Returns some bounds with this many servers, and with these features.
@@ -158,7 +195,7 @@ pub(crate) fn combinations() -> Vec<Vec<&'static Feature>> {
     for (index, first) in FEATURES.iter().enumerate() {
         combinations.push(vec![first]);
         for second in &FEATURES[index + 1..] {
-            if first.family.is_some() && first.family == second.family {
+            if first.excludes(second) {
                 continue;
             }
             combinations.push(vec![first, second]);
@@ -170,7 +207,25 @@ pub(crate) fn combinations() -> Vec<Vec<&'static Feature>> {
     combinations
 }
 
+/// Returns each triple of features that do not exclude each other.
+fn triples() -> Vec<Vec<&'static Feature>> {
+    let mut triples = Vec::new();
+    for pair in combinations().into_iter().filter(|features| features.len() == 2) {
+        let later = FEATURES.iter().skip_while(|feature| feature.name != pair[1].name).skip(1);
+        for third in later.filter(|third| !pair.iter().any(|feature| feature.excludes(third))) {
+            triples.push(vec![pair[0], pair[1], third]);
+        }
+    }
+    triples
+}
+
 impl Model {
+    /// Returns whether the gate promises it only if the product search applies.
+    pub(crate) fn needs_product_search(&self) -> bool {
+        let search = self.check.as_search().expect("a model is searched");
+        self.origin == Origin::Generated && search.bounds.servers == SERVERS_OF_WIDER_PROMISE
+    }
+
     fn of_features(features: &[&Feature], bounds: &Bounds) -> Model {
         let goals = BASE_GOALS.map(|name| Requirement { name, evidence: Evidence::Goal(name) });
         let mut required = goals.to_vec();
@@ -178,12 +233,17 @@ impl Model {
             required.push(Requirement { name, evidence: *evidence });
         }
 
-        let search = Search { bounds: *bounds, required, ..end_to_end(OVERRIDDEN) };
+        let size = estimated_size(features, bounds);
+        let step_limit = size.saturating_mul(STEPS_PER_STATE).saturating_add(SPARE_STEPS);
+        let shortcut = Shortcut { step_limit, is_required: false };
+        let shortcut = (bounds.servers >= SERVERS_OF_SHORTCUT).then_some(shortcut);
+
+        let search = Search { bounds: *bounds, required, shortcut, ..end_to_end(OVERRIDDEN) };
         Model {
             check: Check::search(&name_of(features, bounds), search),
             origin: Origin::Generated,
             features: features.iter().map(|feature| feature.name).collect(),
-            size: estimated_size(features, bounds),
+            size,
             is_promised: false,
         }
     }

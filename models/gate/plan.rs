@@ -9,12 +9,13 @@
 //! the second round, by which most unsafe edits are refuted.
 //!
 //! Each *promised* model that the rounds have left open is then searched to its end. These are
-//! `small-cluster`, and each feature and each pair on three servers. **No estimate decides what
-//! that promise covers, and no clock decides the order of the checks.**
+//! `small-cluster`, each feature and each pair on three servers, and each feature on four. **No
+//! estimate decides what that promise covers, and no clock decides the order of the checks.**
 
 use crate::checks::{Check, Ending, NotRun, Outcome, Simulation};
 use crate::models::{self, Model, Origin};
 use crate::{Duty, LeftOut, Record, liveness};
+use quorate_cluster::cold_sort;
 use quorate_models::StopReason;
 
 /// The estimated size of the largest models of the first round, in states.
@@ -27,11 +28,25 @@ const GROWTH: u64 = 2;
 /// states of some models are cheap.
 const SLACK: u64 = 8;
 
+/// The steps of the core that the product search may take in a round, for each state that the exact
+/// search may keep.
+const STEPS_PER_KEPT_STATE: u64 = 16;
+
+/// About the factor by which the product search is faster than the exact one.
+const SPEEDUP_OF_SHORTCUT: u64 = 4;
+
 /// The sizes of the simulated clusters.
 const SIMULATED_SERVERS: [u8; 3] = [3, 4, 5];
 
 /// The least number of actions in a simulation. A shorter one may never depose a leader.
 const MIN_ACTIONS: u64 = 100_000;
+
+/// The actions of each simulation in the rounds of the whole gate.
+const ACTIONS: [u64; 7] =
+    [MIN_ACTIONS, MIN_ACTIONS, MIN_ACTIONS, MIN_ACTIONS, 135_000, 425_000, 1_475_000];
+
+/// The factor by which each further round raises that number.
+const GROWTH_OF_ACTIONS: u64 = 2;
 
 /// The simulation that runs before all other checks, because it finds most crude bugs at once.
 const FIRST_SIMULATION: Simulation = Simulation::new(3, 0, 50_000).end_to_end();
@@ -101,6 +116,9 @@ impl Plan {
         }
         models.extend(models::generated());
         models.extend(models::named());
+        if extent.searches_longer {
+            models.extend(models::further_triples());
+        }
         for model in &mut models {
             model.is_promised &= !left_out.includes_any(&model.features);
         }
@@ -142,7 +160,10 @@ impl Plan {
     pub(crate) fn tasks_of(&self, phase: Phase) -> Vec<Task> {
         match phase {
             Phase::FirstSimulation => vec![simulation_task(FIRST_SIMULATION)],
-            Phase::Round(round) | Phase::FurtherRound(round) => self.tasks_of_round(round),
+            Phase::Round(round) => self.tasks_of_round(round, &[Origin::Generated]),
+            Phase::FurtherRound(round) => {
+                self.tasks_of_round(round, &[Origin::Generated, Origin::Further])
+            }
             Phase::BasicLiveness => self.promised_tasks(&[Origin::BasicLiveness]),
             Phase::Liveness => self.promised_tasks(&[Origin::Liveness]),
             Phase::Promised => self.promised_tasks(&[Origin::SmallCluster, Origin::Generated]),
@@ -150,8 +171,9 @@ impl Plan {
         }
     }
 
-    fn tasks_of_round(&self, round: u32) -> Vec<Task> {
-        let size = FIRST_SIZE.saturating_mul(GROWTH.saturating_pow(round - 1));
+    /// Returns the checks of a round, which takes the generated models of some origins.
+    fn tasks_of_round(&self, round: u32, origins: &[Origin]) -> Vec<Task> {
+        let size = size_of_round(round);
 
         let mut generated = Vec::new();
         let mut named = Vec::new();
@@ -160,16 +182,17 @@ impl Plan {
                 continue;
             }
             let task = self.search_task(index, Some(size.saturating_mul(SLACK)));
-            match model.origin {
-                Origin::Generated => generated.push(task),
-                Origin::Named => named.push(task),
-                Origin::SmallCluster | Origin::BasicLiveness | Origin::Liveness => {}
+            if origins.contains(&model.origin) {
+                generated.push(task);
+            } else if model.origin == Origin::Named {
+                named.push(task);
             }
         }
+        if origins.contains(&Origin::Further) {
+            cold_sort(&mut generated, |task| task.cost);
+        }
 
-        // A state costs about as much as one action in each simulation. So the simulations get a
-        // third of the round's time.
-        let actions = MIN_ACTIONS.max((cost_of(&generated) + cost_of(&named)) / 2);
+        let actions = actions_of_round(round);
         // Episodes with rare inputs cost more, and aim at fewer kinds of bugs.
         let rare_actions = (actions / 4).max(MIN_ACTIONS / 2);
         let simulation =
@@ -200,6 +223,7 @@ impl Plan {
     /// Returns the estimated size of a model, if another search of it can add anything.
     fn open_size(&self, index: usize) -> Option<u64> {
         match self.records[index].outcome.ending {
+            Ending::NotRun(NotRun::NoProductSearch) => None,
             Ending::NotRun(_) => Some(self.models[index].size),
             Ending::Stopped(StopReason::States(limit)) => Some(limit),
             _ => None,
@@ -207,9 +231,23 @@ impl Plan {
     }
 
     fn search_task(&self, index: usize, state_limit: Option<u64>) -> Task {
-        let mut check = self.models[index].check.clone();
-        check.adapt_search(|search| search.state_limit = state_limit);
-        Task { check, cost: self.open_size(index).unwrap_or(0), model: Some(index) }
+        let model = &self.models[index];
+        let mut check = model.check.clone();
+        let mut cost = self.open_size(index).unwrap_or(0);
+
+        check.adapt_search(|search| {
+            search.state_limit = state_limit;
+            let Some(shortcut) = &mut search.shortcut else { return };
+            cost /= SPEEDUP_OF_SHORTCUT;
+            match state_limit {
+                Some(limit) => {
+                    let of_round = limit.saturating_mul(STEPS_PER_KEPT_STATE);
+                    shortcut.step_limit = shortcut.step_limit.min(of_round);
+                }
+                None => shortcut.is_required = model.needs_product_search(),
+            }
+        });
+        Task { check, cost, model: Some(index) }
     }
 
     /// Estimates the work of these phases, if each search ends at its first try.
@@ -243,7 +281,7 @@ impl Plan {
     /// Gives the reason why the remaining models are not searched.
     pub(crate) fn give_up(&mut self, why: NotRun) {
         for record in &mut self.records {
-            if let Ending::NotRun(reason) = &mut record.outcome.ending {
+            if let Ending::NotRun(reason @ NotRun::LaterRound) = &mut record.outcome.ending {
                 *reason = why;
             }
         }
@@ -256,6 +294,20 @@ impl Plan {
     pub(crate) fn into_records(self) -> Vec<Record> {
         self.records
     }
+}
+
+/// Returns the estimated size of the largest models of a round.
+const fn size_of_round(round: u32) -> u64 {
+    FIRST_SIZE.saturating_mul(GROWTH.saturating_pow(round - 1))
+}
+
+/// Returns the length of each simulation of a round. **No search decides it,** or an edit that makes a
+/// search faster could escape a simulation.
+fn actions_of_round(round: u32) -> u64 {
+    let [.., last] = ACTIONS;
+    let further_rounds = round.saturating_sub(ACTIONS.len() as u32);
+    let further = last.saturating_mul(GROWTH_OF_ACTIONS.saturating_pow(further_rounds));
+    ACTIONS.get(round as usize - 1).copied().unwrap_or(further)
 }
 
 fn cost_of(tasks: &[Task]) -> u64 {
@@ -287,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn the_promise_is_small_cluster_and_each_feature_and_pair_on_three_servers() {
+    fn the_promise_is_small_cluster_each_pair_on_three_servers_and_each_feature_on_four() {
         let mut expected = BTreeSet::from(["small-cluster".to_owned()]);
         let rows = [
             &["change", "two-changes", "joint", "learner"][..],
@@ -306,6 +358,12 @@ mod tests {
             for first in *row {
                 let cluster = if *first == "learner" { "2of3" } else { "3of3" };
                 expected.insert(format!("{cluster}/{first}"));
+                if *first != "learner" {
+                    expected.insert(format!("4of4/{first}"));
+                }
+                if index == 0 {
+                    expected.insert(format!("3of4/{first}"));
+                }
                 let later = rows[index + 1..].concat();
                 expected.extend(later.iter().map(|second| format!("{cluster}/{first}+{second}")));
             }
@@ -403,8 +461,46 @@ mod tests {
     }
 
     #[test]
+    fn only_a_promised_model_of_four_servers_is_left_out_without_the_product_search() {
+        let plan = Plan::of(vec![model("3of3/read"), model("4of4/read")], WHOLE);
+        let required = |phase| {
+            let tasks = plan.tasks_of(phase);
+            let searches = tasks.iter().filter_map(|task| task.check.as_search());
+            Vec::from_iter(searches.map(|search| search.shortcut.unwrap().is_required))
+        };
+        assert_eq!(required(Phase::Promised), [false, true]);
+        assert_eq!(required(Phase::Round(7)), [false, false]);
+    }
+
+    #[test]
+    fn no_search_decides_the_length_of_a_simulation() {
+        let lengths = |plan: &Plan, round| {
+            let simulations = plan.tasks_of(Phase::Round(round)).into_iter();
+            Vec::from_iter(simulations.filter(|task| task.model.is_none()).map(|task| task.cost))
+        };
+        let whole = Plan::new(WHOLE, &LeftOut::default());
+        for round in [1, 7, 8, 40] {
+            assert_eq!(lengths(&whole, round), lengths(&Plan::of(Vec::new(), WHOLE), round));
+        }
+        assert!(lengths(&whole, 8)[0] > lengths(&whole, 7)[0]);
+    }
+
+    #[test]
+    fn further_rounds_take_each_triple_and_each_pair_on_four_servers_the_cheapest_first() {
+        let longer = Plan::new(Extent { searches_longer: true, ..WHOLE }, &LeftOut::default());
+        let further = names(&longer, Phase::FurtherRound(40));
+        let position = |name| further.iter().position(|own| own == name).expect(name);
+        assert!(position("3of3/split-vote+snapshot+heartbeat") < position("4of4/joint+crash"));
+        assert!(position("4of4/joint+crash") < position("3of3/two-changes+waiting-reads+crash"));
+        assert_eq!(BTreeSet::from_iter(&further).len(), further.len());
+
+        let whole = Plan::new(WHOLE, &LeftOut::default());
+        assert_eq!(names(&longer, Phase::Round(7)), names(&whole, Phase::Round(7)));
+    }
+
+    #[test]
     fn the_estimate_counts_each_model_once() {
-        let model = model("3of3/split-vote");
+        let model = model("2of2/split-vote");
         let size = model.size;
         let phases = Plan::new(WHOLE, &LeftOut::default()).phases();
         let without = Plan::of(Vec::new(), WHOLE).cost_of(&phases);

@@ -214,7 +214,10 @@ mod tests {
         on_end: &mut dyn FnMut(Ending, u64),
     ) -> Result<(), Halt> {
         let task = |Model { mut check, .. }| {
-            check.adapt_search(|search| search.state_limit = state_limit);
+            check.adapt_search(|search| {
+                search.state_limit = state_limit;
+                search.shortcut = None;
+            });
             Task { check, cost: 0, model: None }
         };
         let tasks = Vec::from_iter(models.into_iter().map(task));

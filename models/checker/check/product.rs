@@ -1,23 +1,25 @@
 //! Runs a product search, lets an exact search decide its suspicion, and computes the verdict.
 //!
 //! **The promise: only a finished search passes, and only a run of the exact model fails.** The chapter
-//! in `models/checker/fast/product/mod.rs` explains the search.
+//! in `models/checker/product/mod.rs` explains the search.
 
 use crate::check::goal_searches::Part;
 use crate::check::limits::memory_used;
 use crate::check::search::{self, POLL_INTERVAL};
 use crate::check::{covering, goal_searches};
-use crate::fast::product::{Halt, Product, Tally};
-use crate::fast::{FastModel, Guide, Reductions};
+use crate::fast::Guide;
 use crate::model::assumptions::Scope;
+use crate::product::{self, Brake, Halt, KeptVotes, Product, Tally};
 use crate::{
     ASSERTIONS, Bounds, CheckOutcome, CheckProgress, Counts, CoveringError, Engine, Limits, Mode,
-    Named, Options, ProductCounts, ProductError, ProductOutcome, ProductPhase, Progress, Report,
-    SYMMETRY, SearchStatus, StopReason, Verdict,
+    Named, Options, ProductAttempt, ProductCounts, ProductError, ProductOutcome, ProductPhase,
+    Progress, Report, SYMMETRY, StopReason, Verdict,
 };
 use quorate_cluster::ActionKind;
 use quorate_specification::custom::Properties;
+use quorate_specification::properties::{PROPERTIES, PropertyInfo};
 use quorate_specification::recovery::Possibility;
+use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Instant;
@@ -58,14 +60,18 @@ pub(super) fn unsupported(bounds: &Bounds, options: &Options) -> Option<&'static
         (goal.is_some(), "goals"),
         (checkpoint.is_some(), "checkpoints"),
     ];
-    requests.into_iter().find_map(|(is_asked, what)| is_asked.then_some(what))
+    let asked = requests.into_iter().find_map(|(is_asked, what)| is_asked.then_some(what));
+    asked.or_else(|| product::unsupported(bounds, &selected(options)))
+}
+
+fn selected(options: &Options) -> Vec<&'static PropertyInfo> {
+    PROPERTIES.iter().filter(|property| property.is_selected(options.property)).collect()
 }
 
 /// Receives the progress of a search.
 pub(super) type Watch<'a> = &'a mut dyn FnMut(&CheckProgress);
 
-/// A check with the product search. Its bounds are [lifted](Bounds::lifted), and nothing in its options
-/// is [`unsupported`].
+/// A check with the product search. Nothing in its options is [`unsupported`].
 pub(super) struct ProductCheck<'a> {
     pub(super) scope: &'a Scope,
     pub(super) options: &'a Options,
@@ -75,6 +81,8 @@ pub(super) struct ProductCheck<'a> {
     pub(super) search_part: fn(Part<'_>, &Options, Watch<'_>) -> Option<Report>,
     /// The counts that the search must find.
     pub(super) recorded: Option<ProductCounts>,
+    /// The steps of the core after which it gives up.
+    pub(super) step_limit: Option<u64>,
     pub(super) watch: Watch<'a>,
 }
 
@@ -97,13 +105,7 @@ impl ProductCheck<'_> {
         }
 
         let begun = Instant::now();
-        let mut searched =
-            self.search(self.model().forgetting_old_votes().recording_durable_votes());
-        if searched.result == Some(Err(Halt::NeedsOldVotes)) {
-            searched = self.search(self.model());
-        }
-
-        let Searched { result, guide, counts, memory } = searched;
+        let Searched { result, guide, counts, memory } = self.search_with_enough_votes();
         let mut product = ProductOutcome { counts, ..ProductOutcome::default() };
         let stopped_by = self.options.stopper.reason().unwrap_or(StopReason::Interrupted);
         let mut outcome = match result {
@@ -118,7 +120,7 @@ impl ProductCheck<'_> {
             }
             Some(Err(Halt::TooLarge)) => return Err(ProductError::TooLarge),
             Some(Err(Halt::NotClosed)) => return Err(ProductError::NotClosed),
-            Some(Err(Halt::NeedsOldVotes)) => unreachable!("the second model forgets no votes"),
+            Some(Err(Halt::NeedsOldVotes)) => unreachable!("the second search forgets no votes"),
             None => outcome_of(Verdict::Incomplete(StopReason::Panicked), counts),
         };
 
@@ -130,19 +132,49 @@ impl ProductCheck<'_> {
         Ok(CheckOutcome { product: Some(product), ..outcome })
     }
 
-    /// Returns a model with all messages and all votes.
-    fn model(&self) -> FastModel {
-        let reductions = Reductions { drop_dead_messages: false, ..self.options.reductions };
-        let options = Options { reductions, ..self.options.clone() };
-        let status = SearchStatus::new(options.stopper.clone());
-        search::fast_model(self.scope, &options, &Properties::default(), None, status)
+    /// Runs only the product search, and leaves everything but a pass to the caller.
+    pub(super) fn attempt(mut self) -> ProductAttempt {
+        if self.options.refusal(&self.scope.bounds, &Properties::default()).is_some() {
+            return ProductAttempt::Unsuitable;
+        }
+
+        let Searched { result, counts, .. } = self.search_with_enough_votes();
+        let stopped_by = self.options.stopper.reason().unwrap_or(StopReason::Interrupted);
+        match result {
+            Some(Ok(())) => ProductAttempt::Safe(counts),
+            Some(Err(Halt::Suspicion(_))) => ProductAttempt::Suspicion,
+            Some(Err(Halt::Contradicted)) => {
+                ProductAttempt::Contradicted(self.scope.contradiction().expect("the scope has it"))
+            }
+            Some(Err(Halt::TooLarge)) => ProductAttempt::Unsuitable,
+            Some(Err(Halt::Stopped)) => ProductAttempt::Stopped(stopped_by),
+            // A bug in the checker must not go unnoticed.
+            Some(Err(Halt::NotClosed | Halt::NeedsOldVotes)) | None => {
+                ProductAttempt::Stopped(StopReason::Panicked)
+            }
+        }
     }
 
-    /// Searches a model on another thread, while this one reports the progress and watches the limits.
-    fn search(&mut self, model: FastModel) -> Searched {
+    /// Searches with as few votes as the properties allow, and again with all if the core needs them.
+    fn search_with_enough_votes(&mut self) -> Searched {
+        let searched = self.search(KeptVotes::for_properties(&selected(self.options)));
+        if searched.result == Some(Err(Halt::NeedsOldVotes)) {
+            return self.search(KeptVotes::All);
+        }
+        searched
+    }
+
+    /// Searches on another thread, while this one reports the progress and watches the limits.
+    fn search(&mut self, votes: KeptVotes) -> Searched {
         let begun = Instant::now();
-        let tally = Tally::default();
-        let member_limit = self.options.limits.states;
+        let brake = Brake {
+            stopper: self.options.stopper.clone(),
+            member_limit: self.options.limits.states,
+            step_limit: self.step_limit,
+            tally: Arc::default(),
+        };
+        let tally = Arc::clone(&brake.tally);
+        let mut product = Product::new(self.scope, &selected(self.options), votes, brake);
         let mut memory = self.observe(&tally, begun);
 
         // Nothing is sent on this channel. It disconnects when the search ends, even by a panic.
@@ -150,7 +182,6 @@ impl ProductCheck<'_> {
         let joined = thread::scope(|scope| {
             let worker = scope.spawn(|| {
                 let _running = running;
-                let mut product = Product::new(&model, &tally).with_member_limit(member_limit);
                 let result = product.run();
                 let is_suspicion = matches!(result, Err(Halt::Suspicion(_)));
                 (result, if is_suspicion { product.guide() } else { Guide::default() })
@@ -164,14 +195,14 @@ impl ProductCheck<'_> {
         let (result, guide) = joined.unzip();
         if matches!(result, Some(Ok(()) | Err(Halt::Stopped))) {
             // Freeing the tables takes seconds, and no large search needs their memory.
-            let _ = thread::Builder::new().spawn(|| drop(model));
+            let _ = thread::Builder::new().spawn(|| drop(product));
         }
-        Searched { result, guide: guide.unwrap_or_default(), counts: counts_of(&tally), memory }
+        Searched { result, guide: guide.unwrap_or_default(), counts: tally.counts(), memory }
     }
 
     /// Reports the progress, and stops the search at a limit. Returns the memory in use.
     fn observe(&mut self, tally: &Tally, begun: Instant) -> Option<u64> {
-        let counts = counts_of(tally);
+        let counts = tally.counts();
         let phase = match tally.retested() {
             0 => ProductPhase::Groups(counts),
             tested => ProductPhase::Closure { tested, groups: counts.groups },
@@ -301,10 +332,6 @@ impl ProductCheck<'_> {
         }
         Ok(())
     }
-}
-
-fn counts_of(tally: &Tally) -> ProductCounts {
-    ProductCounts { groups: tally.groups(), members: tally.members() }
 }
 
 /// Returns the outcome of a product search. It has no goals, because a goal in a group may be unreachable.

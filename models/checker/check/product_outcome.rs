@@ -1,6 +1,6 @@
 //! What a product search adds to the outcome of a check: its counts, phases and errors.
 
-use crate::CoveringError;
+use crate::{Contradiction, CoveringError, StopReason};
 use core::fmt;
 
 /// The counts of a product search. After a complete search, they do not depend on its order.
@@ -31,6 +31,21 @@ pub struct ProductOutcome {
     pub changed_from: Option<ProductCounts>,
     /// Some goals that real runs reach. They show that the properties could have failed.
     pub(crate) witnessed: Vec<&'static str>,
+}
+
+/// The end of a product search that only [tries](crate::ModelCheck::try_product) to spare an exact one.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ProductAttempt {
+    /// No state within the bounds violates a property.
+    Safe(ProductCounts),
+    /// A property fails in a group, so only an exact search can tell.
+    Suspicion,
+    /// The core contradicts an assumption.
+    Contradicted(Contradiction),
+    /// The search does not support the check, or its superset is too large.
+    Unsuitable,
+    /// A limit or an interrupt has stopped the search.
+    Stopped(StopReason),
 }
 
 /// A part of a check with the product search.

@@ -56,11 +56,6 @@ impl Clauses {
         Clauses { clauses, others, held: RecentKeys::new(CACHE_BITS) }
     }
 
-    /// Returns whether some check is no clause.
-    pub(super) fn read_whole_states(&self) -> bool {
-        !self.others.is_empty()
-    }
-
     /// Returns whether all checks hold in a state.
     pub(super) fn hold(&self, steps: &Steps, state: &FastState) -> bool {
         let parts = &steps.parts;

@@ -72,8 +72,8 @@ impl ProtocolModel for FastModel {
         fingerprint(&(state.servers(), action.place, action.kind as u8, action.argument))
     }
 
-    fn test_after_search(&self, may_continue: &mut dyn FnMut() -> bool) {
-        self.test_dropped_messages(may_continue);
+    fn test_after_search(&self, threads: usize, may_continue: &mut dyn FnMut() -> bool) {
+        self.test_dropped_messages(threads, may_continue);
     }
 
     /// Repeats the path on whole clusters, up to the first property that fails.

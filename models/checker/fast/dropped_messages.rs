@@ -24,12 +24,14 @@ use crate::model::assumptions::{Assumption, Contradiction};
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Effects, Envelope, Permutation, Permute, State, step_core};
 use quorate_core::{Input, ServerSet};
-use quorate_specification::assumptions::SymmetryTest;
+use quorate_specification::assumptions::{SymmetryTest, keeps_first_configuration};
 use quorate_specification::guarded;
-use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, Hash, Hasher};
-use std::mem;
+use std::panic::resume_unwind;
+use std::sync::{Mutex, PoisonError};
+use std::{iter, mem, thread};
 
 /// The roles that the sender of a message can have in the term of that message.
 const SENDERS: [RoleKind; 3] = [RoleKind::Follower, RoleKind::Candidate, RoleKind::Leader];
@@ -70,13 +72,23 @@ enum Halt {
 
 impl FastModel {
     /// Runs the test while `may_continue` allows it, and records a failure in the scope of the model.
-    pub(super) fn test_dropped_messages(&self, may_continue: &mut dyn FnMut() -> bool) {
+    pub(super) fn test_dropped_messages(
+        &self,
+        threads: usize,
+        may_continue: &mut dyn FnMut() -> bool,
+    ) {
         let Some(rule) = self.messages.rule else { return };
         let parts = &self.steps.parts;
 
-        // The test of the scope has other cases, whose hashes must not meet these.
-        let symmetry = self.steps.scope.symmetry.as_deref().map(SymmetryTest::fork);
+        // The test of steps has other cases, whose hashes must not meet these.
+        let symmetry = self.steps.scope.test_of_reachable_states();
         let symmetry = symmetry.as_deref();
+
+        let renamings =
+            (0..parts.symmetry.count()).map(|id| parts.symmetry.names(RenamingId(id as u16)));
+        let renamings = Vec::from_iter(
+            renamings.filter(|names| keeps_first_configuration(&parts.setup, names)),
+        );
 
         // Each round tests the replies that the previous one has found.
         let mut found: BTreeSet<Envelope> = parts.all_messages().cloned().collect();
@@ -88,8 +100,7 @@ impl FastModel {
                 if tested.contains(&envelope) {
                     continue;
                 }
-                for renaming in 0..parts.symmetry.count() {
-                    let names = parts.symmetry.names(RenamingId(renaming as u16));
+                for names in &renamings {
                     let renamed = envelope.permute(&|server| names[place_of(server)]);
                     batch.extend(tested.insert(renamed.clone()).then_some(renamed));
                 }
@@ -98,9 +109,9 @@ impl FastModel {
             for receiver in (0..parts.setup.servers.into()).map(server_at) {
                 let own = batch.iter().filter(|envelope| envelope.to == receiver);
                 let messages = own.map(|envelope| (envelope, parts.summary_of(envelope))).collect();
-                let mut test = Test { model: self, rule, symmetry, messages, replies: &mut found };
-                match test.run(may_continue) {
-                    Ok(()) => {}
+                let test = Test { model: self, rule, symmetry, messages };
+                match test.run(threads, may_continue) {
+                    Ok(mut replies) => found.append(&mut replies),
                     Err(Halt::Contradicted(found)) => return self.steps.scope.contradict(found),
                     Err(Halt::Stopped) => return,
                 }
@@ -199,40 +210,35 @@ struct Test<'a> {
     rule: DeadRule,
     symmetry: Option<&'a SymmetryTest>,
     messages: Vec<(&'a Envelope, MessageSummary)>,
-    /// Collects the replies to ignored messages.
-    replies: &'a mut BTreeSet<Envelope>,
+}
+
+/// What some states of the receiver do with the messages.
+#[derive(Default)]
+struct Reactions {
+    /// For each state, when the search would drop each message there.
+    dropped: FxHashMap<ServerPartId, Vec<Dropped>>,
+    /// The replies to ignored messages.
+    replies: BTreeSet<Envelope>,
 }
 
 impl Test<'_> {
-    /// Fails if a remembered step of the receiver revives one of the messages.
-    fn run(&mut self, may_continue: &mut dyn FnMut() -> bool) -> Result<(), Halt> {
+    /// Fails if a remembered step of the receiver revives one of the messages. Returns the replies to
+    /// those that it ignores.
+    fn run(
+        &self,
+        threads: usize,
+        may_continue: &mut dyn FnMut() -> bool,
+    ) -> Result<BTreeSet<Envelope>, Halt> {
         let steps = &self.model.steps;
-        let Some((first, _)) = self.messages.first() else { return Ok(()) };
-        let receiver = first.to;
+        let Some((first, _)) = self.messages.first() else { return Ok(BTreeSet::new()) };
         let crashes = steps.bounds.crashes;
 
-        let mut dropped: Vec<Option<Vec<Dropped>>> = Vec::new();
-        for server in steps.parts.server_ids() {
-            if !may_continue() {
-                return Err(Halt::Stopped);
-            }
-            let state = &steps.parts.server(server).server.state;
-            if state.id != receiver {
-                dropped.push(None);
-                continue;
-            }
-
-            let at_server = self.dropped_at(server);
-            let messages = self.ever_dropped(&at_server);
-            if !messages.0.is_empty() {
-                let case = (state.clone(), messages);
-                self.model.test_merged_states(&case, self.symmetry).map_err(Halt::Contradicted)?;
-            }
-            dropped.push(Some(at_server));
-        }
+        let is_receiver = |id: &ServerPartId| steps.parts.server(*id).server.state.id == first.to;
+        let states = steps.parts.server_ids().filter(is_receiver).collect();
+        let Reactions { dropped, replies } = self.all_reactions(states, threads, may_continue)?;
 
         for result in steps.all_results().filter(|result| result.before != result.server) {
-            let ends = [result.before, result.server].map(|server| &dropped[server.0 as usize]);
+            let ends = [result.before, result.server].map(|server| dropped.get(&server));
             let [Some(before), Some(after)] = ends else { continue };
 
             // A crash can follow `early`, and none can follow `late`. A run stays early, passes its
@@ -246,7 +252,60 @@ impl Test<'_> {
                 return Err(Halt::Contradicted(self.contradiction(index)));
             }
         }
-        Ok(())
+        Ok(replies)
+    }
+
+    /// Gives the messages to some states, on several threads. This one also watches the limits.
+    fn all_reactions(
+        &self,
+        states: Vec<ServerPartId>,
+        threads: usize,
+        may_continue: &mut dyn FnMut() -> bool,
+    ) -> Result<Reactions, Halt> {
+        let queue = Mutex::new(states.into_iter());
+        let queue = || queue.lock().unwrap_or_else(PoisonError::into_inner);
+        let work = |may_continue: &mut dyn FnMut() -> bool| {
+            let result = self.reactions(iter::from_fn(|| queue().next()), may_continue);
+            // After a halt, the other threads find no more work.
+            queue().by_ref().for_each(drop);
+            result
+        };
+
+        thread::scope(|scope| {
+            let helpers = Vec::from_iter((1..threads).map(|_| scope.spawn(|| work(&mut || true))));
+            let mut all = work(may_continue)?;
+            for helper in helpers {
+                let Reactions { dropped, replies } =
+                    helper.join().unwrap_or_else(|p| resume_unwind(p))?;
+                all.dropped.extend(dropped);
+                all.replies.extend(replies);
+            }
+            Ok(all)
+        })
+    }
+
+    /// Gives the messages to some states, and to those that are merged with them.
+    fn reactions(
+        &self,
+        states: impl Iterator<Item = ServerPartId>,
+        may_continue: &mut dyn FnMut() -> bool,
+    ) -> Result<Reactions, Halt> {
+        let mut reactions = Reactions::default();
+        for server in states {
+            if !may_continue() {
+                return Err(Halt::Stopped);
+            }
+
+            let dropped = self.dropped_at(server, &mut reactions.replies);
+            let messages = self.ever_dropped(&dropped);
+            if !messages.0.is_empty() {
+                let state = self.model.steps.parts.server(server).server.state.clone();
+                let merged = self.model.test_merged_states(&(state, messages), self.symmetry);
+                merged.map_err(Halt::Contradicted)?;
+            }
+            reactions.dropped.insert(server, dropped);
+        }
+        Ok(reactions)
     }
 
     /// Returns the messages that a server drops with some sender.
@@ -267,8 +326,12 @@ impl Test<'_> {
         }
     }
 
-    /// Returns when the search would drop each message at a server.
-    fn dropped_at(&mut self, server: ServerPartId) -> Vec<Dropped> {
+    /// Returns when the search would drop each message at a server, and collects its replies to them.
+    fn dropped_at(
+        &self,
+        server: ServerPartId,
+        all_replies: &mut BTreeSet<Envelope>,
+    ) -> Vec<Dropped> {
         let Test { model, rule, .. } = *self;
         let parts = &model.steps.parts;
         let part = model.steps.parts.server(server);
@@ -300,7 +363,7 @@ impl Test<'_> {
 
             let summaries = Vec::from_iter(replies.iter().map(|reply| parts.summary_of(reply)));
             let dead = dead_with(&summaries);
-            self.replies.extend(replies);
+            all_replies.extend(replies);
             dead
         };
         self.messages.iter().map(dropped).collect()

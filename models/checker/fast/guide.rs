@@ -5,19 +5,24 @@
 
 use super::ids::{GhostId, ServerPartId};
 use super::part_tables::PartTables;
-use super::state::{FastState, PackedBudgetUse};
 use crate::hashing::hash64;
-use quorate_cluster::ActionKind;
+use quorate_cluster::{Clients, History, Log};
+use quorate_core::{ServerId, Term};
 use rustc_hash::FxHashSet;
 
-/// The outlines of the allowed states. They contain no ids, so they also suit another model.
+/// The outlines of the allowed states. They contain no ids, so they suit any model.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Guide(FxHashSet<u64>);
 
 impl Guide {
-    /// Allows all states with the outline of this one.
-    pub(super) fn allow(&mut self, parts: &PartTables, state: &FastState) {
-        self.0.insert(outline(parts, state.servers(), state.ghost, state.budget_use));
+    /// Returns what an outline has of one server: its disk without the pending writes.
+    pub(crate) fn hash_of_disk(id: ServerId, term: Term, vote: Option<ServerId>, log: &Log) -> u64 {
+        hash64(&(id, term, vote, log))
+    }
+
+    /// Allows all states with the outline of these parts.
+    pub(crate) fn allow(&mut self, disks: &[u64], history: &History, clients: &Clients) {
+        self.0.insert(outline(disks.iter().copied(), history, clients));
     }
 
     /// Returns whether a state with these parts is allowed.
@@ -26,22 +31,15 @@ impl Guide {
         parts: &PartTables,
         servers: &[ServerPartId],
         ghost: GhostId,
-        budget_use: PackedBudgetUse,
     ) -> bool {
-        self.0.contains(&outline(parts, servers, ghost, budget_use))
+        let disks = servers.iter().map(|server| parts.server(*server).disk_hash);
+        let ghost = parts.ghost(ghost);
+        self.0.contains(&outline(disks, &ghost.history, &ghost.clients))
     }
 }
 
 /// Returns a hash of the disks, and of the numbers of leaders, committed entries and requests.
-fn outline(
-    parts: &PartTables,
-    servers: &[ServerPartId],
-    ghost: GhostId,
-    budget_use: PackedBudgetUse,
-) -> u64 {
-    let history = &parts.ghost(ghost).history;
-    let requests = [ActionKind::Propose, ActionKind::Read].map(|kind| budget_use.of(kind));
-    let counts = (history.leaders.len(), history.committed.len(), requests);
-    let disks = servers.iter().map(|server| parts.server(*server).disk_hash);
+fn outline(disks: impl Iterator<Item = u64>, history: &History, clients: &Clients) -> u64 {
+    let counts = (history.leaders.len(), history.committed.len(), clients.issued);
     disks.fold(hash64(&counts), u64::wrapping_add)
 }

@@ -62,12 +62,6 @@ impl ServerPartId {
 }
 
 impl MessageId {
-    /// Returns the id with this [index](Self::index).
-    #[inline(always)]
-    pub(super) const fn at(index: usize) -> MessageId {
-        MessageId(index as u16)
-    }
-
     /// Returns the index in an array with an entry for each message.
     #[inline(always)]
     pub(super) const fn index(self) -> usize {

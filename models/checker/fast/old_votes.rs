@@ -6,18 +6,15 @@
 //!
 //! A broken server may return to a term, or vote or become leader in one that it has left. Each step
 //! is tested for that. After such a step, the verdict of the search counts for nothing.
-//!
-//! The product search also records durable votes that were never sent. That would hide from
-//! `LeaderVotes` that a leader has not counted its own vote, so each step is tested for that too.
 
 use crate::model::atomic_step::PerformedAction;
-use quorate_cluster::{Cluster, Disk, History, Server};
+use quorate_cluster::{Cluster, History, Server};
 use quorate_core::{ServerId, ServerSet, Term};
 use quorate_specification::properties::{Check, LeaderVotes, Property, PropertyInfo, VoteOnce};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Returns whether a property has the same verdict without old votes.
-pub(super) fn are_ignored_by(property: &PropertyInfo) -> bool {
+pub(crate) fn are_ignored_by(property: &PropertyInfo) -> bool {
     let reads_votes = |check: &Check| matches!(check, Check::Votes(_) | Check::Action(_));
     [VoteOnce::NAME, LeaderVotes::NAME].contains(&property.name)
         || !property.checks.iter().any(reads_votes)
@@ -28,14 +25,12 @@ pub(super) fn are_ignored_by(property: &PropertyInfo) -> bool {
 pub(super) struct OldVotes {
     /// [`forget`], or a wrong version in tests.
     pub(super) forget: fn(&mut Cluster, usize),
-    /// Whether the history also gets the votes on the disks.
-    pub(super) records_durable_votes: bool,
     are_needed: AtomicBool,
 }
 
 impl Default for OldVotes {
     fn default() -> OldVotes {
-        OldVotes { forget, records_durable_votes: false, are_needed: AtomicBool::new(false) }
+        OldVotes { forget, are_needed: AtomicBool::new(false) }
     }
 }
 
@@ -43,21 +38,6 @@ impl OldVotes {
     /// Returns whether some step could have contradicted a forgotten vote.
     pub(super) fn are_needed(&self) -> bool {
         self.are_needed.load(Ordering::Relaxed)
-    }
-
-    /// Returns whether a step from one disk to another can change the recorded votes in this way.
-    pub(super) fn concern(&self, before: &Disk, after: &Disk) -> bool {
-        before.term != after.term
-            || (self.records_durable_votes && before.voted_for != after.voted_for)
-    }
-
-    /// Updates the history after a step of the server at a place.
-    pub(super) fn update(&self, cluster: &mut Cluster, place: usize) {
-        let Server { state, disk } = &cluster.servers[place];
-        if let Some(candidate) = disk.voted_for.filter(|_| self.records_durable_votes) {
-            cluster.history.votes.entry((disk.term, state.id)).or_default().insert(candidate);
-        }
-        (self.forget)(cluster, place);
     }
 
     /// Tests the actions of a step of the server at a place.
@@ -75,38 +55,26 @@ impl OldVotes {
                 || leaders.any(|(term, leaders)| old.leaders.get(term) != Some(leaders))
         };
 
-        let hides_missing_vote = self.records_durable_votes
-            && performed.iter().any(|done| leads_without_own_vote(done, place));
-        if hides_missing_vote || performed.iter().any(touches_old_term) {
+        if performed.iter().any(touches_old_term) {
             self.are_needed.store(true, Ordering::Relaxed);
         }
     }
-}
-
-/// Returns whether an action makes a server a leader, but does not itself show its own vote.
-fn leads_without_own_vote(performed: &PerformedAction, place: usize) -> bool {
-    let Some(step) = &performed.result.step else { return false };
-    let server = &performed.after.servers[place].state;
-    let mut shown = History::default();
-    shown.note_elections(server, step);
-
-    let includes_it =
-        |servers: Option<&ServerSet>| servers.is_some_and(|all| all.contains(server.id));
-    shown.leaders.keys().any(|term| {
-        let is_new = !includes_it(performed.before.history.leaders.get(term));
-        is_new && !includes_it(shown.votes.get(&(*term, server.id)))
-    })
 }
 
 fn durable_term(cluster: &Cluster, place: usize) -> Term {
     cluster.servers[place].disk.term
 }
 
-/// Removes the old votes of the server at a place. Two votes in one term stay for `VoteOnce`.
+/// Removes the old votes of the server at a place.
 pub(super) fn forget(cluster: &mut Cluster, place: usize) {
-    let id = cluster.servers[place].state.id;
-    let durable = durable_term(cluster, place);
-    let History { leaders, votes, .. } = &mut cluster.history;
+    let Server { state, disk } = &cluster.servers[place];
+    forget_before(&mut cluster.history, state.id, disk.term);
+}
+
+/// Removes the votes of a server from before its durable term. Two votes in one term stay for
+/// `VoteOnce`.
+pub(crate) fn forget_before(history: &mut History, id: ServerId, durable: Term) {
+    let History { leaders, votes, .. } = history;
     votes.retain(|&(term, voter): &(Term, ServerId), candidates: &mut ServerSet| {
         let has_led = || leaders.get(&term).is_some_and(|leaders| leaders.contains(id));
         voter != id || term >= durable || candidates.len() > 1 || has_led()

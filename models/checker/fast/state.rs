@@ -131,13 +131,6 @@ impl PackedBudgetUse {
     }
 }
 
-/// Another hash would reorder the tables of the product search, and so change its first suspicion.
-impl Hash for PackedBudgetUse {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.0.iter().for_each(|count| state.write_u8(*count));
-    }
-}
-
 impl FastState {
     /// Returns the fingerprint. States that differ only in the names of servers have the same one.
     pub const fn fingerprint(&self) -> Fingerprint {

@@ -82,11 +82,6 @@ impl StateChecks {
             || self.recovery.as_ref().is_some_and(|recovery| !recovery.recovers(steps, state))
     }
 
-    /// Returns whether some property needs more of a state than its clauses get.
-    pub(super) fn read_whole_states(&self) -> bool {
-        self.clauses.read_whole_states()
-    }
-
     /// Returns whether every check besides the recovery tests succeeds.
     pub(super) fn are_safe(&self, steps: &Steps, state: &FastState) -> bool {
         self.clauses.hold(steps, state)

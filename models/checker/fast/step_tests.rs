@@ -28,7 +28,7 @@ impl Steps {
             inputs.is_empty()
         };
 
-        let Some(test) = &self.scope.symmetry else { return refuses(state.clone()) };
+        let Some(test) = &self.symmetry else { return refuses(state.clone()) };
         let describe = || format!("{} answers requests differently", state.id);
         test.has_passed(state)
             || (refuses(state.clone()) && test.commutes(state, &refuses, &describe))
@@ -54,7 +54,7 @@ impl Steps {
 
     /// Returns whether the actions of a step of the server at a place meet all assumptions.
     pub(super) fn meets_assumptions(&self, place: usize, step: &AtomicStep) -> bool {
-        if !self.scope.meets_term_step(step) {
+        if !self.scope.meets_term_step(step) || !self.keeps_first_configuration(place, step) {
             return false;
         }
 
@@ -69,10 +69,23 @@ impl Steps {
         })
     }
 
+    /// Returns whether a step leaves the first configuration as it is, if the search assumes symmetry.
+    /// The test of symmetry omits the renamings that change it.
+    fn keeps_first_configuration(&self, place: usize, step: &AtomicStep) -> bool {
+        let first = |cluster: &Cluster| cluster.servers[place].state.first_configuration;
+        let mut changing =
+            step.performed.iter().filter(|done| first(&done.before) != first(&done.after));
+        let (Some(_), Some(done)) = (&self.symmetry, changing.next()) else { return true };
+
+        let why = format!("the step `{}` changes the first configuration", done.action);
+        self.scope.contradict(Contradiction::new(Assumption::Symmetry, why));
+        false
+    }
+
     /// Returns whether a step of the core depends neither on dead fields nor on names.
     fn step_passes(&self, case: &(State, Input<Command>), action: &Action) -> bool {
         // A validating run has its own test of symmetry, whose failure is a violation.
-        let test = self.scope.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
+        let test = self.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
         test.is_some_and(|test| test.has_passed(case))
             || (self.ignores_dead_field(case, action)
                 && test.is_none_or(|test| test.step(&self.parts.setup.parameters, case)))
@@ -80,7 +93,7 @@ impl Steps {
 
     /// Returns whether the restart after a crash or a wipe does not depend on names.
     fn restart_passes(&self, server: &Server, action: &Action) -> bool {
-        let test = self.scope.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
+        let test = self.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
         let mut after = server.clone();
         match action {
             Action::Crash { keep, .. } => drop(after.disk.crash(*keep)),

@@ -182,11 +182,6 @@ impl Symmetry {
         self.permutations.len()
     }
 
-    /// Returns all renamings, the identity first.
-    pub(super) fn renamings(&self) -> impl Iterator<Item = RenamingId> + use<> {
-        (0..self.count() as u16).map(RenamingId)
-    }
-
     /// Returns the new name of each server after a renaming.
     pub(super) fn names(&self, renaming: RenamingId) -> &[ServerId] {
         &self.permutations[renaming.index()]

@@ -12,6 +12,7 @@ use crate::model::atomic_step::AtomicStep;
 use crate::model::term_bound::{Skip, TermBound};
 use crate::{Bounds, InitialState, Witness};
 use core::fmt;
+use quorate_cluster::State;
 use quorate_specification::assumptions::SymmetryTest;
 use std::sync::{Arc, OnceLock};
 
@@ -158,6 +159,11 @@ impl Scope {
         }
     }
 
+    /// Returns a new test of symmetry for steps of reachable states, if the search assumes symmetry.
+    pub(crate) fn test_of_reachable_states(&self) -> Option<Arc<SymmetryTest>> {
+        Some(self.symmetry.as_ref()?.fork_for_reachable_states(&self.initial.setup))
+    }
+
     /// Records a contradiction, unless there is an earlier one.
     pub(crate) fn contradict(&self, contradiction: Contradiction) {
         self.contradiction.get_or_init(|| contradiction);
@@ -165,10 +171,20 @@ impl Scope {
 
     /// Returns whether a step meets the assumed term step, and records the contradiction if not.
     pub(crate) fn meets_term_step(&self, step: &AtomicStep) -> bool {
-        let Some(Skip { term_step, why }) = self.terms.skip_in(step) else { return true };
+        let Some(skip) = self.terms.skip_in(step) else { return true };
+        self.contradict_term_step(skip);
+        false
+    }
+
+    /// Records that an action has raised a term by more than the assumed term step.
+    pub(crate) fn contradict_term_step(&self, Skip { term_step, why }: Skip) {
         let contradiction = Contradiction::new(Assumption::TermStep, why);
         self.contradict(Contradiction { term_step, ..contradiction });
-        false
+    }
+
+    /// Returns whether a server is within the bounds on terms and logs.
+    pub(crate) fn allows(&self, server: &State) -> bool {
+        self.terms.allows(server.current_term) && server.log.last_index().0 <= self.bounds.max_log
     }
 
     /// Returns the contradiction that some test has found.

@@ -8,9 +8,10 @@
 //! would never end, so it fails like an assertion.
 
 use crate::Bounds;
-use quorate_cluster::{Action, ActionResult, Cluster, Envelope, InvalidAction};
+use quorate_cluster::{Action, ActionResult, Cluster, Effects, Envelope, InvalidAction, Server};
 use quorate_core::{Message, Parameters};
 use quorate_specification::{Transition, guarded};
+use std::sync::LazyLock;
 
 /// The greatest number of syncs and snapshots in a row. The unchanged core needs only a few.
 const MAX_DUE_ACTIONS: usize = 64;
@@ -102,12 +103,35 @@ pub fn why_endless(action: &Action, due: Option<&Action>, earlier: usize) -> Opt
 /// Returns whether an election timeout counts as an election: the server enters the next term, or
 /// asks for pre-votes. A leader does neither.
 pub(crate) fn starts_election(transition: &Transition<'_>) -> bool {
-    let Some(step) = &transition.result.step else { return false };
-    let term =
-        |cluster: &Cluster| cluster.server(step.server).map(|server| server.state.current_term);
-    let is_pre_vote =
-        |envelope: &Envelope| matches!(envelope.message, Message::RequestPreVote { .. });
-    term(transition.after) > term(transition.before) || step.effects.send.iter().any(is_pre_vote)
+    ServerAction::of(transition).is_some_and(|done| done.starts_election())
+}
+
+/// A performed action, as far as it concerns its server.
+#[derive(Clone, Copy)]
+pub(crate) struct ServerAction<'a> {
+    pub(crate) before: &'a Server,
+    pub(crate) action: &'a Action,
+    pub(crate) effects: &'a Effects,
+    pub(crate) after: &'a Server,
+}
+
+impl<'a> ServerAction<'a> {
+    /// Returns that part of a transition, unless it is a fault of the network.
+    pub(crate) fn of(transition: &Transition<'a>) -> Option<ServerAction<'a>> {
+        static OF_A_RESTART: LazyLock<Effects> = LazyLock::new(Effects::default);
+
+        let Transition { before, action, result, after } = *transition;
+        let id = transition.acting()?;
+        let effects = result.step.as_ref().map_or_else(|| &*OF_A_RESTART, |step| &step.effects);
+        Some(ServerAction { before: before.server(id)?, action, effects, after: after.server(id)? })
+    }
+
+    /// Returns whether the server enters a later term, or asks for pre-votes.
+    pub(crate) fn starts_election(&self) -> bool {
+        let is_pre_vote = |sent: &Envelope| matches!(sent.message, Message::RequestPreVote { .. });
+        self.after.state.current_term > self.before.state.current_term
+            || self.effects.send.iter().any(is_pre_vote)
+    }
 }
 
 #[test]

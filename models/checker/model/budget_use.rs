@@ -81,14 +81,9 @@ impl BudgetUse {
     }
 
     /// Returns the use after a transition, unless it exceeds its budget.
-    pub(super) fn after(
-        mut self,
-        transition: &Transition<'_>,
-        bounds: &Bounds,
-    ) -> Option<BudgetUse> {
+    pub(super) fn after(self, transition: &Transition<'_>, bounds: &Bounds) -> Option<BudgetUse> {
         let kind = transition.action.kind();
-        let limit = bounds.limit(kind);
-        if limit == ANY {
+        if bounds.limit(kind) == ANY {
             return Some(self);
         }
 
@@ -96,7 +91,13 @@ impl BudgetUse {
             changes_server: transition.before.servers != transition.after.servers,
             started_election: starts_election(transition),
         };
-        self.0[kind as usize] += u32::from(spends_unit(kind, consequences));
+        if spends_unit(kind, consequences) { self.spending(kind, bounds) } else { Some(self) }
+    }
+
+    /// Returns the use after one more unit of a budget, unless none is left.
+    pub(crate) fn spending(mut self, kind: ActionKind, bounds: &Bounds) -> Option<BudgetUse> {
+        let limit = bounds.limit(kind);
+        self.0[kind as usize] += u32::from(limit != ANY);
         (self.of(kind) <= limit).then_some(self)
     }
 }

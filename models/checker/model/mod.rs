@@ -6,6 +6,7 @@
 //! order of timers. `explanation` finds the property that a path violates. `term_bound`
 //! keeps the bound on terms from hiding the runs of a core that skips terms. `initial_state` lets a
 //! search begin at the end of a scenario. `mode` says which bounds the fast model supports.
+//! `walks` are random runs of the plain model.
 
 pub(crate) mod additions;
 pub(crate) mod assumptions;
@@ -27,6 +28,7 @@ mod stopper;
 pub(crate) mod symmetry;
 pub(crate) mod term_bound;
 pub(crate) mod timed;
+mod walks;
 mod witnesses;
 
 pub use additions::SELECTION_IS_CHECKED;
@@ -42,4 +44,5 @@ pub use status::{Counts, SearchStatus};
 pub use stopper::{StopReason, Stopper};
 pub use symmetry::SYMMETRY;
 pub use term_bound::SeenTerms;
+pub use walks::walk;
 pub use witnesses::Witness;

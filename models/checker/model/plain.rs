@@ -18,7 +18,7 @@ use crate::model::assumptions::{CONTRADICTED, Scope};
 use crate::model::atomic_step::AtomicStep;
 use crate::model::recoveries::RecoveryCheck;
 use crate::{Bounds, BudgetUse, InitialState, SearchStatus};
-use quorate_cluster::{Action, Cluster, Server};
+use quorate_cluster::{Action, Cluster};
 use quorate_specification::assumptions::add_unrefused;
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::PropertyInfo;
@@ -148,7 +148,7 @@ impl PlainModel {
         for performed in &performed {
             let transition = performed.transition();
             next.budget_use = next.budget_use.after(&transition, &self.bounds)?;
-            if !self.is_within_bounds(&performed.after) {
+            if !performed.after.servers.iter().all(|server| self.scope.allows(&server.state)) {
                 return None;
             }
 
@@ -163,14 +163,6 @@ impl PlainModel {
         }
         next.cluster.servers.iter().for_each(|server| self.scope.terms.note(&server.state));
         Some(next)
-    }
-
-    /// Returns whether a cluster is within the bounds on terms and logs.
-    fn is_within_bounds(&self, cluster: &Cluster) -> bool {
-        cluster.servers.iter().all(|Server { state, .. }| {
-            self.scope.terms.allows(state.current_term)
-                && state.log.last_index().0 <= self.bounds.max_log
-        })
     }
 
     /// Returns the status of the search.

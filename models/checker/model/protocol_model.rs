@@ -33,7 +33,7 @@ pub(crate) trait ProtocolModel: Resumable + Model<State: Hash> {
 
     /// Runs the tests of assumptions that follow the search. They are incomplete if `may_continue`
     /// has said no.
-    fn test_after_search(&self, _may_continue: &mut dyn FnMut() -> bool) {}
+    fn test_after_search(&self, _threads: usize, _may_continue: &mut dyn FnMut() -> bool) {}
 
     /// Explains a violation that the search reported under the name `discovered`.
     fn explain(

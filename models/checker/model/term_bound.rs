@@ -9,7 +9,7 @@
 //! tests each step before the bounds drop it. By induction, the nth term of a run is then at most n
 //! times the term step. If a step is larger, the check searches again with that one.
 
-use crate::model::atomic_step::{AtomicStep, PerformedAction};
+use crate::model::atomic_step::{AtomicStep, PerformedAction, ServerAction};
 use quorate_cluster::{Action, Envelope, State};
 use quorate_core::{Message, Term};
 use std::sync::Arc;
@@ -61,11 +61,15 @@ impl TermBound {
 
     /// Returns the first action of a step that raises a term by more than the assumed term step.
     pub(crate) fn skip_in(&self, step: &AtomicStep) -> Option<Skip> {
-        step.performed.iter().find_map(|performed| {
-            let (known, new) = known_and_new_term(performed)?;
-            let term_step = new.0.saturating_sub(known.0);
-            (term_step > self.step).then(|| self.skip(&performed.action, known, new))
-        })
+        let mut actions = step.performed.iter().map(PerformedAction::transition);
+        actions.find_map(|transition| self.skip_by(&ServerAction::of(&transition)?))
+    }
+
+    /// Returns the same for one action.
+    pub(crate) fn skip_by(&self, done: &ServerAction<'_>) -> Option<Skip> {
+        let (known, new) = known_and_new_term(done);
+        let term_step = new.0.saturating_sub(known.0);
+        (term_step > self.step).then(|| self.skip(done.action, known, new))
     }
 
     #[cold]
@@ -105,17 +109,14 @@ impl TermBound {
 
 /// Returns the greatest term that the acting server has or receives, and the greatest one that it
 /// enters or sends. A sent term counts because its receiver would take it as a known one.
-fn known_and_new_term(performed: &PerformedAction) -> Option<(Term, Term)> {
-    let server = performed.transition().acting()?;
-
-    let mut known = performed.before.server(server)?.state.current_term;
-    if let Action::Deliver(envelope) | Action::Duplicate(envelope) = &performed.action {
+fn known_and_new_term(done: &ServerAction<'_>) -> (Term, Term) {
+    let mut known = done.before.state.current_term;
+    if let Action::Deliver(envelope) | Action::Duplicate(envelope) = done.action {
         known = known.max(term_in(envelope));
     }
 
-    let entered = performed.after.server(server)?.state.current_term;
-    let sent = performed.result.step.iter().flat_map(|step| &step.effects.send);
-    Some((known, sent.map(term_in).fold(entered, Term::max)))
+    let entered = done.after.state.current_term;
+    (known, done.effects.send.iter().map(term_in).fold(entered, Term::max))
 }
 
 /// Returns the term that a message tells its receiver. If a new kind of message has a term in a

@@ -105,6 +105,9 @@ pub enum NotRun {
     Violation,
     /// Its model is too large for the rounds that have run.
     LaterRound,
+    /// Only the product search can finish its model, and that does not apply to this core or to these
+    /// properties.
+    NoProductSearch,
 }
 
 /// A violation, with the run that leads to it.

@@ -1,6 +1,6 @@
 //! The search of one model, and the test that it is not vacuous.
 
-use super::{Absence, Context, Discovery, Ending, Finding, Outcome};
+use super::{Absence, Context, Discovery, Ending, Finding, Outcome, Shortcut};
 use quorate_cluster::ActionKind;
 use quorate_models::{
     Bounds, Calm, CheckOutcome, Engine, Limits, ModelCheck, Named, Safeguards, Verdict, Witness,
@@ -31,6 +31,8 @@ pub struct Search {
     pub state_limit: Option<u64>,
     /// What must happen in it, besides the goals of the model.
     pub required: Vec<Requirement>,
+    /// How the product search tries first, if it does.
+    pub shortcut: Option<Shortcut>,
 }
 
 /// Something that must happen in a search.
@@ -72,6 +74,7 @@ impl Search {
             minority_down: true,
             state_limit: None,
             required: Vec::new(),
+            shortcut: None,
         }
     }
 
@@ -101,14 +104,21 @@ impl Search {
 
     pub(super) fn run(&self, properties: &Properties, context: &Context<'_>) -> Outcome {
         let time = Some(context.limit);
-        let mut check = self
-            .model_check()
-            .properties(properties)
-            .threads(context.threads)
-            .limits(Limits { time, states: self.state_limit, memory: default_memory_limit() })
-            .begun(context.begun)
-            .stopper(context.stopper.clone());
+        let with_resources = || {
+            self.model_check()
+                .properties(properties)
+                .threads(context.threads)
+                .limits(Limits { time, states: self.state_limit, memory: default_memory_limit() })
+                .begun(context.begun)
+                .stopper(context.stopper.clone())
+        };
+        if let Some(shortcut) = self.shortcut
+            && let Some(outcome) = shortcut.outcome(self, &with_resources, context)
+        {
+            return outcome;
+        }
 
+        let mut check = with_resources();
         // The covering search cannot judge a Rust property that reads the messages in flight.
         if self.engine == Engine::Covering && properties.reading_messages().is_some() {
             check = check.engine(Engine::DepthFirst);

@@ -9,8 +9,8 @@
 mod refusals;
 mod symmetry;
 
-pub use refusals::{add_unrefused, leader_inputs, remove_refused};
-pub use symmetry::{SymmetryTest, permutations};
+pub use refusals::{add_unrefused, leader_inputs, only_refuse, remove_refused};
+pub use symmetry::{SymmetryTest, keeps_first_configuration, permutations};
 
 use crate::assertions::guarded;
 use quorate_cluster::{Command, Effects, Permutation, Permute, State, step_core};

@@ -46,7 +46,7 @@ pub fn remove_refused(parameters: &Parameters, state: &State, actions: &mut Vec<
 }
 
 /// Returns whether the effects of an action are no more than its refusal.
-fn only_refuse(action: &Action, mut effects: Effects) -> bool {
+pub fn only_refuse(action: &Action, mut effects: Effects) -> bool {
     let is_refusal = match (action, &core::mem::take(&mut effects.reply)[..]) {
         (Action::Propose { requests, .. }, [Reply { request, outcome: Outcome::NotLeader(_) }]) => {
             *requests == [*request]

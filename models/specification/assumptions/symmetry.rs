@@ -34,6 +34,13 @@ pub fn permutations(ids: &[ServerId]) -> Vec<Vec<ServerId>> {
     all
 }
 
+/// Returns whether these new names of the servers leave the first configuration as it is. Every server
+/// stores that configuration, so no other renaming turns a reachable state into a reachable one.
+pub fn keeps_first_configuration(setup: &Setup, names: &[ServerId]) -> bool {
+    let first = setup.configuration();
+    first.permute(&|id| names[id.get() as usize - 1]) == first
+}
+
 /// The test of one check, which its threads share.
 #[derive(Debug)]
 pub struct SymmetryTest {
@@ -63,7 +70,21 @@ impl SymmetryTest {
     /// Returns a test that shares only its failures with this one. A case that has passed elsewhere
     /// may have had other parameters, or fewer tests.
     pub fn fork(&self) -> Arc<SymmetryTest> {
-        let (ids, renamings) = (self.ids.clone(), self.renamings.clone());
+        self.fork_with(self.renamings.clone())
+    }
+
+    /// Returns a [fork](Self::fork) for a search that takes only steps of reachable states, and merges
+    /// only these. It omits the renamings that [change the first configuration](keeps_first_configuration).
+    pub fn fork_for_reachable_states(&self, setup: &Setup) -> Arc<SymmetryTest> {
+        let mut renamings = self.renamings.clone();
+        if self.ids.len() <= ALL_RENAMINGS {
+            renamings.retain(|order| keeps_first_configuration(setup, order));
+        }
+        self.fork_with(renamings)
+    }
+
+    fn fork_with(&self, renamings: Vec<Vec<ServerId>>) -> Arc<SymmetryTest> {
+        let ids = self.ids.clone();
         let asymmetry = self.asymmetry.clone();
         Arc::new(SymmetryTest { ids, renamings, passed: Mutex::default(), asymmetry })
     }

@@ -9,7 +9,7 @@
 //! without CheckQuorum.
 
 use crate::transition::Transition;
-use quorate_cluster::{Action, Clients, Cluster, Committed, Envelope, History, Server};
+use quorate_cluster::{Action, Clients, Cluster, Committed, Effects, Envelope, History, Server};
 use quorate_core::{Applied, Event, Index, Message, Reply, RequestId, ServerId, ServerSet, Term};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -253,11 +253,27 @@ impl<'a> Transition<'a> {
     pub fn server_change(&self) -> Option<ServerChange<'a>> {
         let acting = self.acting()?;
         let effects = self.result.step.as_ref().map(|step| &step.effects);
+        let [before, after] = [self.before, self.after].map(|cluster| cluster.server(acting));
+        ServerChange::of(before?, self.action, effects, after?)
+    }
+}
+
+impl<'a> ServerChange<'a> {
+    /// Returns the change of a server by an action, or nothing if it did not change and reported
+    /// nothing.
+    #[doc(hidden)]
+    #[inline]
+    pub fn of(
+        before: &'a Server,
+        action: &'a Action,
+        effects: Option<&'a Effects>,
+        after: &'a Server,
+    ) -> Option<ServerChange<'a>> {
         let change = ServerChange {
-            before: self.before.server(acting)?,
-            after: self.after.server(acting)?,
-            restarted: self.action.kind().restarts(),
-            requests: match self.action {
+            before,
+            after,
+            restarted: action.kind().restarts(),
+            requests: match action {
                 Action::Propose { requests, .. } => Requests::Writes(requests),
                 Action::Read { request, .. } => Requests::Read(*request),
                 _ => Requests::Nothing,
@@ -273,9 +289,7 @@ impl<'a> Transition<'a> {
         let has_voted = effects.is_some_and(|effects| effects.send.iter().any(is_vote));
         (has_voted || change.has_effects() || change.before != change.after).then_some(change)
     }
-}
 
-impl ServerChange<'_> {
     /// Returns whether the server did more than change its state and send messages.
     pub fn has_effects(&self) -> bool {
         self.restarted

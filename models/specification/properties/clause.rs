@@ -97,7 +97,7 @@ impl fmt::Debug for Replicas<'_> {
 }
 
 /// The logs of a server, and what it knows about those of the others. Its hash covers all of it.
-#[derive(Clone, Copy, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub struct Replica<'a> {
     /// The id of the server.
@@ -140,6 +140,14 @@ impl MatchIndices<'_> {
         self.0.iter().map(|progress| (progress.server, progress.match_index))
     }
 }
+
+impl PartialEq for MatchIndices<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.iter().eq(other.iter())
+    }
+}
+
+impl Eq for MatchIndices<'_> {}
 
 impl Hash for MatchIndices<'_> {
     fn hash<H: Hasher>(&self, state: &mut H) {

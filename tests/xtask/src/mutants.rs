@@ -26,6 +26,7 @@ mod matrix;
 mod order;
 mod patch;
 mod product;
+pub(crate) mod superset;
 pub(crate) mod thin_model;
 pub(crate) mod tree;
 mod twins;

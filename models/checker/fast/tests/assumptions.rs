@@ -39,7 +39,7 @@ fn dropping(scope: &Scope, rule: DeadRule) -> Option<Contradiction> {
     let mut model = model(scope.bounds, Reductions::ALL).within(scope);
     model.messages.rule = Some(rule);
     for_each_state(&model, |_| ());
-    model.test_after_search(&mut || true);
+    model.test_after_search(2, &mut || true);
     scope.contradiction()
 }
 

@@ -101,6 +101,7 @@ impl Row {
             NotRun::Interrupted => "interrupted",
             NotRun::Violation => "an earlier check has failed",
             NotRun::LaterRound => "it belongs to a later round",
+            NotRun::NoProductSearch => "it needs the product search, which does not apply",
         };
         Row::new(name, Status::NotRun(why), details.to_owned())
     }

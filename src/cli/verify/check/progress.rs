@@ -49,6 +49,13 @@ impl ProgressPrinter {
         let Some(phase) = phase else { return self.show_all_states(search) };
         self.line.show(search.elapsed, || match (phase, covering) {
             (CoveringPhase::Shortening, _) | (_, None) => describe(search, None),
+            (CoveringPhase::DroppedMessages, Some(counts)) => {
+                let states = grouped(counts.greatest);
+                format!(
+                    "{}: {states} states; testing the dropped messages",
+                    seconds(search.elapsed)
+                )
+            }
             // The record counts the states without old votes.
             (CoveringPhase::AllVotes, Some(counts)) => describe_covering(search, counts, None),
             (_, Some(counts)) => describe_covering(search, counts, self.recorded),

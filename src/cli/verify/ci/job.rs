@@ -50,8 +50,10 @@ const FIRST: &[&str] = &[
 ];
 
 /// The named models that are no jobs. Each needs gigabytes of memory, and minutes of the budget.
-const TOO_LARGE: [&str; 4] =
-    ["pending-write", "pending-crash", "small-cluster", "small-cluster-read"];
+const TOO_LARGE: [&str; 3] = ["pending-write", "pending-crash", "small-cluster-read"];
+
+/// The estimated cost of `small-cluster`, whose product search counts no states.
+const COST_OF_PRODUCT_SEARCH: u64 = 30_000;
 
 /// The limit of a check with a `~>` formula, whose search of all states could use up the budget.
 const LEADS_TO_STATES: u64 = 10_000_000;
@@ -77,7 +79,12 @@ impl Job {
         jobs.push(Estimated { job: Job::Servers, cost: 15_000 });
         for model in NAMED.iter().filter(|model| !TOO_LARGE.contains(&model.name)) {
             let check = Check::search(model.name, Search::named(model.name));
-            jobs.push(estimated(cost_of(model), check));
+            if model.uses_product_by_default() {
+                // That search takes no formulas, and no other finishes the model.
+                jobs.push(estimated(COST_OF_PRODUCT_SEARCH, check.with(OwnProperties::None)));
+            } else {
+                jobs.push(estimated(cost_of(model), check));
+            }
         }
         jobs.extend(checks_of_liveness(custom));
 

@@ -104,7 +104,7 @@ fn phase_in_words(phase: Phase, rounds: u32) -> String {
         Phase::BasicLiveness => "liveness without features".to_owned(),
         Phase::Liveness => "liveness with features".to_owned(),
         Phase::Round(round) => format!("round {round} of {rounds}"),
-        Phase::Promised => "small-cluster and the large pairs".to_owned(),
+        Phase::Promised => "small-cluster and the other large models".to_owned(),
         Phase::OwnRulesInRuns => "Raft's own rules in short runs".to_owned(),
         Phase::FurtherRound(round) => format!("round {round}, until the budget ends"),
     }

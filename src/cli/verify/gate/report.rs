@@ -10,7 +10,7 @@ use crate::cli::shell::terminal::Colour;
 use crate::cli::shell::text::{count, grouped, seconds};
 use quorate_gate::checks::Work;
 use quorate_gate::searches_at_once;
-use quorate_gate::{Duty, Ending, Gap, Gate, GateVerdict, Judgement, Record, WeakerGate};
+use quorate_gate::{Duty, Ending, Gap, Gate, GateVerdict, Judgement, NotRun, Record, WeakerGate};
 use quorate_models::StopReason;
 use quorate_specification::custom::EVALUATION;
 
@@ -20,6 +20,10 @@ const MAX_NAMES: usize = 5;
 /// What no check of the gate can show.
 const NOT_SEEN: &str = "a bug that needs more servers, terms, entries or features than these models \
     have, unless a random run hits it; delays; clocks, threads, files and sockets";
+
+/// Why a gate leaves out a model of four servers.
+const NO_PRODUCT_SEARCH: &str = "only the product search is fast enough for them, and it does not \
+    suit formulas, or a core that favours some servers, skips terms or has far more states";
 
 /// The step after a gate without a violation.
 const PROOF: &str =
@@ -99,7 +103,17 @@ impl Report<'_> {
         } else if !self.promises_small_cluster() {
             parts.push(" without small-cluster".to_owned());
         }
+        if !self.without_product_search().is_empty() {
+            parts.push(" without the large models of four servers".to_owned());
+        }
         parts.join(", and")
+    }
+
+    /// Returns the promised models that are left out, because the product search does not apply.
+    fn without_product_search(&self) -> Vec<&Record> {
+        self.records(|record| {
+            matches!(record.outcome.ending, Ending::NotRun(NotRun::NoProductSearch))
+        })
     }
 
     /// Returns the rows that follow a violation of liveness. Any other violation has none.
@@ -140,23 +154,33 @@ impl Report<'_> {
     fn exhausted(&self) -> String {
         let searches =
             self.records(|record| record.check.as_search().is_some() && !record.is_liveness);
-        let models = match passed(&searches) {
-            0 => return "no model".to_owned(),
-            number => format!("{}, in every order of events", count(number, "small model")),
+        let is_safe = |record: &&&Record| matches!(record.outcome.ending, Ending::Safe);
+        let models = match (passed(&searches), searches.iter().filter(is_safe).count()) {
+            (0, _) => return "no model".to_owned(),
+            (all, 0) => format!("{}, in every order of events", count(all, "small model")),
+            (all, safe) => format!(
+                "{}, in every order of events: {} exactly, and {safe} within a superset of their states",
+                count(all, "small model"),
+                all - safe,
+            ),
         };
         if self.arguments.no_exhaust {
             return models;
         }
 
+        let left_out = self.without_product_search().len();
         let promised = self.records(|record| record.duty == Duty::Promised && !record.is_liveness);
         let has_all_features = self.arguments.left_out().names().is_empty();
         let others = if has_all_features { "" } else { " that is not left out," };
         let mut promise =
             format!("each feature of Raft{others} and each pair of them on three servers");
+        if left_out == 0 {
+            promise += ", each feature on four";
+        }
         if self.promises_small_cluster() {
             promise += ", and small-cluster, the model of the servers in src/thin";
         }
-        match (passed(&promised), promised.len()) {
+        match (passed(&promised), promised.len() - left_out) {
             (kept, all) if kept == all => format!("{models}. They include {promise}"),
             (kept, all) => {
                 format!("{models}, but only {kept} of the {all} that a pass needs: {promise}")
@@ -207,6 +231,12 @@ impl Report<'_> {
         if !vacuous.is_empty() {
             let text = format!("{}; in each, a feature never happened", names(&vacuous));
             out.push_str(&line("not tested", &text));
+        }
+
+        let left_out = self.without_product_search();
+        if !left_out.is_empty() {
+            let text = format!("{}; {NO_PRODUCT_SEARCH}", names(&left_out));
+            out.push_str(&line("left out", &text));
         }
 
         let undecided = self.judgement.records.iter().find_map(|record| {

@@ -136,6 +136,11 @@ pub(crate) enum EndToEndExpected {
 
 /// Reads all patches of a folder in the order of their names.
 pub(crate) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
+    paths_in(folder)?.iter().map(|path| read(path)).collect()
+}
+
+/// Returns the patch files of a folder in the order of their names.
+pub(crate) fn paths_in(folder: &Path) -> Result<Vec<PathBuf>, String> {
     let in_folder = |error| format!("{}: {error}", folder.display());
     let mut paths = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(in_folder)? {
@@ -148,7 +153,7 @@ pub(crate) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
     if paths.is_empty() {
         return Err(format!("{}: no *.patch file; expected the mutations", folder.display()));
     }
-    paths.iter().map(|path| read(path)).collect()
+    Ok(paths)
 }
 
 pub(crate) fn read(path: &Path) -> Result<Patch, String> {
