@@ -1,5 +1,7 @@
 //! Deterministic hash functions, which return the same values in every search.
 
+use quorate_cluster::Log;
+use quorate_core::{ServerId, Term};
 use quorate_search::Fingerprint;
 use siphasher::sip128::{Hasher128, SipHasher13};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -9,6 +11,11 @@ pub(crate) fn hash64<T: Hash>(value: &T) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()
+}
+
+/// Returns the hash of a server's disk, without its pending writes.
+pub(crate) fn hash_of_disk(id: ServerId, term: Term, vote: Option<ServerId>, log: &Log) -> u64 {
+    hash64(&(id, term, vote, log))
 }
 
 /// Returns 128 bits that depend on the value only.

@@ -41,12 +41,12 @@ const SIMULATED_SERVERS: [u8; 3] = [3, 4, 5];
 /// The least number of actions in a simulation. A shorter one may never depose a leader.
 const MIN_ACTIONS: u64 = 100_000;
 
-/// The actions of each simulation in the rounds of the whole gate.
-const ACTIONS: [u64; 7] =
-    [MIN_ACTIONS, MIN_ACTIONS, MIN_ACTIONS, MIN_ACTIONS, 135_000, 425_000, 1_475_000];
+/// The actions of each simulation in the first rounds. Each later round doubles the last number.
+const ACTIONS: [u64; 8] =
+    [MIN_ACTIONS, MIN_ACTIONS, MIN_ACTIONS, MIN_ACTIONS, 135_000, 425_000, 1_475_000, 4_000_000];
 
-/// The factor by which each further round raises that number.
-const GROWTH_OF_ACTIONS: u64 = 2;
+/// The greatest number of actions in a simulation. Longer ones would leave no time for the searches.
+const MAX_ACTIONS: u64 = 160_000_000;
 
 /// The simulation that runs before all other checks, because it finds most crude bugs at once.
 const FIRST_SIMULATION: Simulation = Simulation::new(3, 0, 50_000).end_to_end();
@@ -304,10 +304,10 @@ const fn size_of_round(round: u32) -> u64 {
 /// Returns the length of each simulation of a round. **No search decides it,** or an edit that makes a
 /// search faster could escape a simulation.
 fn actions_of_round(round: u32) -> u64 {
-    let [.., last] = ACTIONS;
-    let further_rounds = round.saturating_sub(ACTIONS.len() as u32);
-    let further = last.saturating_mul(GROWTH_OF_ACTIONS.saturating_pow(further_rounds));
-    ACTIONS.get(round as usize - 1).copied().unwrap_or(further)
+    if let Some(actions) = ACTIONS.get(round as usize - 1) {
+        return *actions;
+    }
+    actions_of_round(round - 1).saturating_mul(GROWTH).min(MAX_ACTIONS)
 }
 
 fn cost_of(tasks: &[Task]) -> u64 {

@@ -40,7 +40,7 @@ fn a_pass_fits_on_one_screen_and_names_what_was_left_out() {
     assert_eq!(run.code, Some(0), "{}{}", run.stdout, run.stderr);
 
     let verdict = "PASSED without change, two-changes, joint, learner, command, crash, and with only \
-                   1 of 7 rounds, and without small-cluster and the large pairs";
+                   1 of 7 rounds, and without small-cluster and the other large";
     assert!(run.stdout.starts_with(verdict), "{}", run.stdout);
     assert!(session.read("summary.md").starts_with(&format!("### quorate: {verdict}")));
     let rules = "own rules  9 short checks found no violation";

@@ -11,7 +11,7 @@ inputs:
     description: With end-to-end, the number of rounds that must all run within the budget; by default 7, unless incomplete is allow
     default: ""
   exhaust:
-    description: With end-to-end, whether small-cluster and each pair of features on three servers are searched to the end (true or false); by default true, unless incomplete is allow
+    description: With end-to-end, whether small-cluster, each pair of features on three servers and each feature on four are searched to the end (true or false); by default true, unless incomplete is allow
     default: ""
   leave-out:
     description: With end-to-end, the features and assumptions that a variant gives up on purpose, like change,two-changes

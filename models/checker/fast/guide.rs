@@ -6,8 +6,7 @@
 use super::ids::{GhostId, ServerPartId};
 use super::part_tables::PartTables;
 use crate::hashing::hash64;
-use quorate_cluster::{Clients, History, Log};
-use quorate_core::{ServerId, Term};
+use quorate_cluster::{Clients, History};
 use rustc_hash::FxHashSet;
 
 /// The outlines of the allowed states. They contain no ids, so they suit any model.
@@ -15,12 +14,8 @@ use rustc_hash::FxHashSet;
 pub(crate) struct Guide(FxHashSet<u64>);
 
 impl Guide {
-    /// Returns what an outline has of one server: its disk without the pending writes.
-    pub(crate) fn hash_of_disk(id: ServerId, term: Term, vote: Option<ServerId>, log: &Log) -> u64 {
-        hash64(&(id, term, vote, log))
-    }
-
-    /// Allows all states with the outline of these parts.
+    /// Allows all states with the outline of these parts. Each disk is given by its
+    /// [hash](crate::hashing::hash_of_disk).
     pub(crate) fn allow(&mut self, disks: &[u64], history: &History, clients: &Clients) {
         self.0.insert(outline(disks.iter().copied(), history, clients));
     }

@@ -1,7 +1,6 @@
 //! The tables of interned parts, and the operations on states that consist of them.
 
 use super::endpoints::Endpoints;
-use super::guide::Guide;
 use super::ids::{CommittedId, GhostId, MessageId, RenamingId, ReplicaId, ServerPartId, ValuesId};
 use super::interner::Interner;
 use super::parts::{Ghost, Part};
@@ -10,7 +9,7 @@ use super::remembered_steps::{MAX_MESSAGES, MAX_PENDING_WRITES, StepResult, Step
 use super::state::{FastAction, FastState, Keys, LastStep, MAX_SERVERS, PackedBudgetUse};
 use super::summary::{MessageKind, MessageSummary, ServerSummary, place_of};
 use super::symmetry::{HashedPart, RenamedHashes, Renamings, Symmetry};
-use crate::hashing::{hash128, mix};
+use crate::hashing::{hash_of_disk, hash128, mix};
 use quorate_cluster::{
     Action, ActionKind, Changes, Cluster, Envelope, Network, Permute, Server, Setup, State,
 };
@@ -200,7 +199,7 @@ impl PartTables {
                 keys: self.symmetry.keys(&server),
                 hashes: RenamedHashes::default(),
                 values: self.reads.iter().map(|reads| self.values_of(*reads, &server)).collect(),
-                disk_hash: Guide::hash_of_disk(state.id, disk.term, disk.voted_for, &disk.log),
+                disk_hash: hash_of_disk(state.id, disk.term, disk.voted_for, &disk.log),
                 server,
             })
         });

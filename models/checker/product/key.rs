@@ -26,7 +26,7 @@ impl Default for Votes {
 /// Numbers that most steps increase, the most significant one first.
 pub(super) type Rank = [u8; 13];
 
-/// What all states of a group share. The last three fields only keep different pasts apart.
+/// What all states of a group share. The last four fields only keep different pasts apart.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct Key {
     /// The view of each server, then padding.
@@ -38,6 +38,8 @@ pub(super) struct Key {
     open_votes: [Votes; MAX_SERVERS],
     /// How many of the requests were writes.
     writes: u8,
+    /// The number of lost disks. After such a loss, the views could equal those of another past.
+    lost_disks: u8,
 }
 
 /// All that a step can do to the key and the budgets of a group.
@@ -66,6 +68,7 @@ impl Key {
         next.ghost = parts.ghosts.after(&parts.names, self.ghost, label.observed)?;
         next.reigns = parts.members.reigns.merge(&parts.names, self.reigns, label.reign);
         next.writes += u8::from(label.spends == Some(ActionKind::Propose));
+        next.lost_disks += u8::from(label.spends.is_some_and(ActionKind::loses_durable_data));
         if next == *self {
             return Ok(next);
         }
@@ -135,7 +138,7 @@ impl Key {
             ghost: parts.ghosts.rename(self.ghost, renaming),
             reigns: parts.members.reigns.rename(self.reigns, renaming),
             open_votes,
-            writes: self.writes,
+            ..*self
         }
     }
 

@@ -67,6 +67,7 @@ pub(crate) use ghosts::KeptVotes;
 pub(crate) use halt::{Brake, Halt, Tally};
 
 use crate::fast::Guide;
+use crate::hashing::hash_of_disk;
 use crate::model::assumptions::Scope;
 use crate::{Bounds, BudgetUse};
 use checks::Checks;
@@ -180,9 +181,9 @@ impl Product {
             for renaming in names.all() {
                 let key = self.groups.get(group).key.renamed(renaming, &self.parts);
                 let views = key.views[..names.servers()].iter().map(|view| members.view(*view));
-                let disks = Vec::from_iter(views.map(|view| {
-                    Guide::hash_of_disk(view.id, view.term, view.voted_for, &view.log)
-                }));
+                let disks = Vec::from_iter(
+                    views.map(|view| hash_of_disk(view.id, view.term, view.voted_for, &view.log)),
+                );
                 let (history, clients) = ghosts.get(key.ghost);
                 guide.allow(&disks, history, clients);
             }

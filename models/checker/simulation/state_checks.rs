@@ -50,37 +50,47 @@ fn check_changes(property: &PropertyInfo, clause: &Clause, step: &Transition<'_>
     property.checks[1..].iter().try_for_each(|check| check.state(after))
 }
 
-#[test]
-fn the_first_violation_is_that_of_a_check_of_whole_states() {
-    use super::{Checks, Faults, Plan, episode_actions};
+#[cfg(test)]
+mod tests {
+    use super::{StateChecks, Transition};
+    use crate::simulation::{Checks, Faults, Plan, episode_actions};
     use quorate_cluster::Cluster;
     use quorate_specification::guarded;
     use quorate_specification::properties::check_state;
     use std::collections::BTreeSet;
 
-    let faults = Faults { wipes: true, ..Faults::ALL };
-    let plan =
-        Plan { servers: 3, seed: 1, actions: 20_000, episode: 500, faults, checks: Checks::All };
-    let checks = StateChecks::new(false);
+    #[test]
+    fn the_first_violation_is_that_of_a_check_of_whole_states() {
+        let faults = Faults { wipes: true, ..Faults::ALL };
+        let plan = Plan {
+            servers: 3,
+            seed: 1,
+            actions: 20_000,
+            episode: 500,
+            faults,
+            checks: Checks::All,
+        };
+        let checks = StateChecks::new(false);
 
-    let mut violated = BTreeSet::new();
-    for number in 0..plan.episodes() {
-        let (setup, actions) = episode_actions(&plan, number);
-        let mut cluster = Cluster::new(&setup);
-        for action in &actions {
-            let before = cluster.clone();
-            let Ok(Ok(result)) = guarded(|| cluster.perform(&setup.parameters, action)) else {
-                break;
-            };
+        let mut violated = BTreeSet::new();
+        for number in 0..plan.episodes() {
+            let (setup, actions) = episode_actions(&plan, number);
+            let mut cluster = Cluster::new(&setup);
+            for action in &actions {
+                let before = cluster.clone();
+                let Ok(Ok(result)) = guarded(|| cluster.perform(&setup.parameters, action)) else {
+                    break;
+                };
 
-            let step = Transition { before: &before, action, result: &result, after: &cluster };
-            let expected = check_state(&cluster);
-            assert_eq!(checks.after(&step), expected, "{action}");
-            if let Err(violation) = expected {
-                violated.insert(violation.property);
-                break;
+                let step = Transition { before: &before, action, result: &result, after: &cluster };
+                let expected = check_state(&cluster);
+                assert_eq!(checks.after(&step), expected, "{action}");
+                if let Err(violation) = expected {
+                    violated.insert(violation.property);
+                    break;
+                }
             }
         }
+        assert!(violated.contains("CommittedDurable") && violated.len() > 1, "{violated:?}");
     }
-    assert!(violated.contains("CommittedDurable") && violated.len() > 1, "{violated:?}");
 }

@@ -6,14 +6,12 @@ mod context;
 mod induction;
 mod outcome;
 mod search;
-mod shortcut;
 mod simulation;
 
 pub use context::{Activity, Budget, Context};
 pub use induction::Induction;
 pub use outcome::{Absence, Discovery, Ending, Finding, NotRun, Outcome};
-pub use search::{Evidence, Requirement, Search};
-pub use shortcut::Shortcut;
+pub use search::{Evidence, Requirement, Search, Shortcut};
 pub use simulation::Simulation;
 
 use quorate_specification::custom::Properties;

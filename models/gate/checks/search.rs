@@ -1,6 +1,10 @@
 //! The search of one model, and the test that it is not vacuous.
 
-use super::{Absence, Context, Discovery, Ending, Finding, Outcome, Shortcut};
+mod shortcut;
+
+pub use shortcut::Shortcut;
+
+use super::{Absence, Context, Discovery, Ending, Finding, Outcome};
 use quorate_cluster::ActionKind;
 use quorate_models::{
     Bounds, Calm, CheckOutcome, Engine, Limits, ModelCheck, Named, Safeguards, Verdict, Witness,

@@ -35,7 +35,7 @@ pub(crate) struct GateArguments {
     /// Run this many rounds; each doubles the size of the models, and the whole gate has 7
     #[arg(long, value_name = "N", value_parser = values::number::<u32>(1..=Gate::MAX_ROUNDS.into(), 7), default_value_t = Gate::ROUNDS, hide_default_value = true, help_heading = WEAKER)]
     pub(super) rounds: u32,
-    /// Skip small-cluster, and the pairs of features on three servers that fit into no round
+    /// Skip small-cluster, and the other promised models that fit into no round
     #[arg(long, help_heading = WEAKER)]
     pub(super) no_exhaust: bool,
     /// Exit with 0 if some checks have passed, and only the budget has kept others from their end

@@ -99,7 +99,7 @@ impl Report<'_> {
             parts.push(format!(" with only {} of {} rounds", self.arguments.rounds, Gate::ROUNDS));
         }
         if self.arguments.no_exhaust {
-            parts.push(" without small-cluster and the large pairs of features".to_owned());
+            parts.push(" without small-cluster and the other large models".to_owned());
         } else if !self.promises_small_cluster() {
             parts.push(" without small-cluster".to_owned());
         }

@@ -4,7 +4,8 @@
 //! **The shortcut never reports a violation, and never calls a model vacuous.** The exact search decides
 //! both, so its counterexamples and their commands are the same as without the shortcut.
 
-use super::{Context, Ending, Evidence, NotRun, Outcome, Search};
+use super::{Evidence, Search};
+use crate::checks::{Context, Ending, NotRun, Outcome};
 use quorate_models::{Assumption, ModelCheck, ProductAttempt, walk};
 use quorate_specification::{Transition, reachability};
 
