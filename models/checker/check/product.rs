@@ -157,7 +157,7 @@ impl ProductCheck<'_> {
 
     /// Searches with as few votes as the properties allow, and again with all if the core needs them.
     fn search_with_enough_votes(&mut self) -> Searched {
-        let searched = self.search(KeptVotes::for_properties(&selected(self.options)));
+        let searched = self.search(KeptVotes::needed(&self.scope.bounds, &selected(self.options)));
         if searched.result == Some(Err(Halt::NeedsOldVotes)) {
             return self.search(KeptVotes::All);
         }

@@ -6,9 +6,9 @@
 
 use super::halt::Halt;
 use super::names::{Id, Names, Renaming, Table};
-use crate::ASSERTIONS;
 use crate::fast::old_votes;
 use crate::model::atomic_step::ServerAction;
+use crate::{ASSERTIONS, Bounds};
 use quorate_cluster::{
     BeforeStep, Clients, History, Log, Observation, Permutation, Permute, observe,
 };
@@ -37,10 +37,13 @@ pub(crate) enum KeptVotes {
 }
 
 impl KeptVotes {
-    /// Returns the fewest votes with which these properties have the same verdict.
-    pub(crate) fn for_properties(properties: &[&PropertyInfo]) -> KeptVotes {
+    /// Returns the votes that a search of these properties needs.
+    pub(crate) fn needed(bounds: &Bounds, properties: &[&PropertyInfo]) -> KeptVotes {
         let mut checks = properties.iter().flat_map(|property| property.checks);
-        if !checks.any(|check| matches!(check, Check::Votes(_))) {
+        if bounds.can_lose_durable_data() {
+            // A lost disk takes its vote along, so only the history keeps different pasts apart.
+            KeptVotes::All
+        } else if !checks.any(|check| matches!(check, Check::Votes(_))) {
             KeptVotes::None
         } else if properties.iter().copied().all(old_votes::are_ignored_by) {
             KeptVotes::Recent

@@ -211,7 +211,7 @@ fn a_lost_disk_is_suspected_by_each_kind_of_check() {
 fn votes_are_kept_only_for_a_property_that_can_read_them() {
     let kept = |selection| {
         let selected = PROPERTIES.iter().filter(|info| info.is_selected(selection));
-        KeptVotes::for_properties(&Vec::from_iter(selected))
+        KeptVotes::needed(&PAIR, &Vec::from_iter(selected))
     };
     assert_eq!([kept(Some(END_TO_END)), kept(None)], [KeptVotes::None, KeptVotes::Recent]);
 
