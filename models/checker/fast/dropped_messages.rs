@@ -33,6 +33,12 @@ use std::panic::resume_unwind;
 use std::sync::{Mutex, PoisonError};
 use std::{iter, mem, thread};
 
+/// The longest chain of replies to replies that the test follows. The unchanged core has short ones.
+const MAX_ROUNDS: usize = 16;
+
+/// The least number of pairs of a state and a message for which another thread is worth starting.
+const PAIRS_PER_THREAD: usize = 20_000;
+
 /// The roles that the sender of a message can have in the term of that message.
 const SENDERS: [RoleKind; 3] = [RoleKind::Follower, RoleKind::Candidate, RoleKind::Leader];
 
@@ -93,7 +99,7 @@ impl FastModel {
         // Each round tests the replies that the previous one has found.
         let mut found: BTreeSet<Envelope> = parts.all_messages().cloned().collect();
         let mut tested = BTreeSet::new();
-        while !found.is_empty() {
+        for _ in 0..MAX_ROUNDS {
             // The future of a state may have been explored under other names.
             let mut batch = Vec::new();
             for envelope in mem::take(&mut found) {
@@ -116,7 +122,13 @@ impl FastModel {
                     Err(Halt::Stopped) => return,
                 }
             }
+            if found.is_empty() {
+                return;
+            }
         }
+
+        let why = "the replies to an outdated message get ever new replies";
+        self.steps.scope.contradict(Contradiction::new(Assumption::DeadMessages, why));
     }
 
     /// Fails if messages that a server drops have an effect in a state that is merged with it.
@@ -195,7 +207,7 @@ impl FastModel {
         }
 
         let mut sent = mem::take(&mut effects.send);
-        sent.retain(|reply| !steps.scope.initial.is_cut(reply));
+        sent.retain(|reply| steps.scope.initial.can_arrive(reply));
         let timers = mem::take(&mut effects.timers);
         let begins_period =
             steps.scope.has_ordered_timers && timers.election && state.role.is_leader();
@@ -262,6 +274,7 @@ impl Test<'_> {
         threads: usize,
         may_continue: &mut dyn FnMut() -> bool,
     ) -> Result<Reactions, Halt> {
+        let threads = threads.min(states.len() * self.messages.len() / PAIRS_PER_THREAD);
         let queue = Mutex::new(states.into_iter());
         let queue = || queue.lock().unwrap_or_else(PoisonError::into_inner);
         let work = |may_continue: &mut dyn FnMut() -> bool| {

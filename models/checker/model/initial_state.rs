@@ -63,9 +63,10 @@ impl InitialState {
         self.scenario.is_some()
     }
 
-    /// Returns whether a message can never arrive.
-    pub(crate) fn is_cut(&self, envelope: &Envelope) -> bool {
-        self.cluster.network.is_cut(envelope)
+    /// Returns whether a message can ever arrive. An edited core may send one to a server that the
+    /// model lacks.
+    pub(crate) fn can_arrive(&self, envelope: &Envelope) -> bool {
+        self.cluster.server(envelope.to).is_some() && !self.cluster.network.is_cut(envelope)
     }
 
     /// Returns a scenario that performs these actions from this state. That of a new cluster also

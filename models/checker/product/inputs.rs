@@ -134,10 +134,9 @@ impl Inputs {
         actions.iter().map(|action| self.actions.id(names, action)).collect()
     }
 
-    /// Returns the id of a sent message, unless its receiver does not exist, so that it never arrives.
-    pub(super) fn sent(&mut self, names: &Names, envelope: &Envelope) -> Option<Id> {
-        let can_arrive = place_of(envelope.to) < names.servers();
-        can_arrive.then(|| self.actions.id(names, &Action::Deliver(envelope.clone())))
+    /// Returns the id of a message.
+    pub(super) fn message(&mut self, names: &Names, envelope: &Envelope) -> Id {
+        self.actions.id(names, &Action::Deliver(envelope.clone()))
     }
 
     /// Fails if there are more messages than the exact search of a suspicion could number.

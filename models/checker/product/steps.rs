@@ -241,7 +241,8 @@ impl Learner<'_> {
         let Parts { names, members, .. } = &mut *self.parts;
         let member = if is_unchanged { *id } else { members.id(names, copy) };
         let trace = traces.of(names, trace, |_, version| {
-            sent.push(version.sent().filter_map(|sent| self.inputs.sent(names, sent)).collect());
+            let arriving = version.sent().filter(|sent| self.scope.initial.can_arrive(sent));
+            sent.push(arriving.map(|sent| self.inputs.message(names, sent)).collect());
         });
         Ok(Outcome::Done { member, trace })
     }

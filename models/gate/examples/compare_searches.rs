@@ -5,7 +5,7 @@
 
 use quorate_gate::Gate;
 use quorate_gate::checks::Search;
-use quorate_models::{Assumption, Limits, ProductAttempt, Verdict};
+use quorate_models::{Assumption, Limits, ProductAttempt, StopReason, Verdict};
 use std::process::ExitCode;
 
 /// The limit of each covering search.
@@ -66,6 +66,9 @@ fn attempt(search: &Search) -> ProductAttempt {
 fn violation(search: &Search) -> Option<&'static str> {
     let limits = Limits { states: Some(MAX_STATES), ..Limits::default() };
     let outcome = search.model_check().limits(limits).run_despite_unchecked(&mut |_| {}).ok()?;
-    let Verdict::Violated(found) = outcome.report.verdict else { return None };
-    Some(found.property)
+    match outcome.report.verdict {
+        Verdict::Violated(found) => Some(found.property),
+        Verdict::Incomplete(StopReason::Panicked) => panic!("the covering search has no verdict"),
+        _ => None,
+    }
 }
