@@ -6,9 +6,6 @@ use quorate_cluster::{Action, ActionKind, NetworkKind};
 use quorate_specification::Transition;
 use stateright::Model;
 
-/// The greatest number of runs.
-const WALKS: usize = 2_000;
-
 /// The number of actions that a run tries.
 const LENGTH: usize = 80;
 
@@ -18,9 +15,9 @@ const WEIGHTS: [u64; 3] = [1, 4, 16];
 /// The same for deliveries and syncs, without which nothing ends.
 const WEIGHTS_OF_PROGRESS: [u64; 3] = [16, 16, 64];
 
-/// Shows `is_enough` the transitions of some runs, until it returns `true`. Returns whether it has. The
-/// runs depend only on the bounds and on the core.
-pub fn walk(bounds: &Bounds, is_enough: &mut dyn FnMut(&Transition<'_>) -> bool) -> bool {
+/// Shows `is_enough` the transitions of at most so many runs, until it returns `true`. The runs
+/// depend only on the bounds and on the core.
+pub fn walk(bounds: &Bounds, runs: usize, is_enough: &mut dyn FnMut(&Transition<'_>) -> bool) {
     // In a network of facts, most deliveries would repeat a message. It has the same runs as this one.
     let duplicates = if bounds.network == NetworkKind::Facts { ANY } else { bounds.duplicates };
     let bounds = Bounds { network: NetworkKind::InFlight, duplicates, ..*bounds };
@@ -31,9 +28,14 @@ pub fn walk(bounds: &Bounds, is_enough: &mut dyn FnMut(&Transition<'_>) -> bool)
     let model = PlainModel::new(bounds, Some(ASSERTIONS), status);
 
     let mut random = fastrand::Rng::with_seed(0);
-    (0..WALKS).any(|_| walk_once(&model, &mut random, is_enough))
+    for _ in 0..runs {
+        if walk_once(&model, &mut random, is_enough) {
+            return;
+        }
+    }
 }
 
+/// Performs one run. Returns whether it has shown enough.
 fn walk_once(
     model: &PlainModel,
     random: &mut fastrand::Rng,

@@ -28,7 +28,7 @@ pub(crate) struct Brake {
     pub(crate) stopper: Stopper,
     /// The sum of the members of all groups at which the search stops.
     pub(crate) member_limit: Option<u64>,
-    /// The number of steps of the core at which it gives up.
+    /// The number of steps of the core, or of members, at which it gives up.
     pub(crate) step_limit: Option<u64>,
     pub(crate) tally: Arc<Tally>,
 }
@@ -36,15 +36,16 @@ pub(crate) struct Brake {
 impl Brake {
     /// Fails if the search must end.
     pub(super) fn proceed(&self) -> Result<(), Halt> {
+        let members = self.tally.counts().members;
         if let Some(limit) = self.member_limit
-            && self.tally.counts().members >= limit
+            && members >= limit
         {
             self.stopper.stop(StopReason::States(limit));
         }
         if self.stopper.is_stopped() {
             return Err(Halt::Stopped);
         }
-        if self.step_limit.is_some_and(|limit| self.tally.steps() >= limit) {
+        if self.step_limit.is_some_and(|limit| members.max(self.tally.steps()) >= limit) {
             return Err(Halt::TooLarge);
         }
         Ok(())

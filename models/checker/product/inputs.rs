@@ -139,7 +139,8 @@ impl Inputs {
         self.actions.id(names, &Action::Deliver(envelope.clone()))
     }
 
-    /// Fails if there are more messages than the exact search of a suspicion could number.
+    /// Fails if there are more messages than the exact search of a suspicion could number. The other
+    /// actions count too, but are few.
     pub(super) const fn must_have_room(&self) -> Result<(), Halt> {
         if self.actions.len() > MAX_MESSAGES { Err(Halt::TooLarge) } else { Ok(()) }
     }

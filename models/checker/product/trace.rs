@@ -3,7 +3,6 @@
 use crate::model::assumptions::Scope;
 use crate::model::atomic_step::{ServerAction, why_endless};
 use quorate_cluster::{Action, Effects, Envelope, Permutation, Permute, Server};
-use quorate_core::Timers;
 use quorate_specification::guarded;
 use smallvec::SmallVec;
 
@@ -86,9 +85,6 @@ fn perform(
 ) -> Result<(), Failed> {
     let parameters = &scope.initial.setup.parameters;
     guarded(|| server.perform(parameters, action, effects)).map_err(|_| Failed)?;
-
-    // In the model, any timer can expire at any time.
-    effects.timers = Timers::default();
     sort_messages(effects);
     Ok(())
 }

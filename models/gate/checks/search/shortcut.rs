@@ -9,6 +9,12 @@ use crate::checks::{Context, Ending, NotRun, Outcome};
 use quorate_models::{Assumption, ModelCheck, ProductAttempt, walk};
 use quorate_specification::{Transition, reachability};
 
+/// The random runs that may show the features of a model. A few hundred usually do.
+const RUNS: usize = 2_000;
+
+/// The same for a model whose exact search would take far longer than these runs.
+const RUNS_IF_REQUIRED: usize = 40_000;
+
 /// How a search uses the product search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shortcut {
@@ -44,8 +50,9 @@ impl Shortcut {
             result = attempt(check().without(Assumption::Symmetry));
         }
 
+        let runs = if self.is_required { RUNS_IF_REQUIRED } else { RUNS };
         let (ending, members) = match result {
-            ProductAttempt::Safe(counts) if shows_evidence(search) => {
+            ProductAttempt::Safe(counts) if shows_evidence(search, runs, context) => {
                 (Ending::Safe, counts.members)
             }
             ProductAttempt::Safe(_) | ProductAttempt::Suspicion => return None,
@@ -60,15 +67,18 @@ impl Shortcut {
 }
 
 /// Returns whether random runs show all that a search requires.
-fn shows_evidence(search: &Search) -> bool {
+fn shows_evidence(search: &Search, runs: usize, context: &Context<'_>) -> bool {
     let goals = search.model_check().required_goals().iter().copied().map(Evidence::Goal);
     let required = search.required.iter().map(|requirement| requirement.evidence);
     let mut missing = Vec::from_iter(goals.chain(required));
 
-    walk(&search.bounds, &mut |step| {
+    walk(&search.bounds, runs, &mut |step| {
         missing.retain(|evidence| !shows(step, *evidence));
         missing.is_empty()
-    })
+            || context.stopper.is_interrupted()
+            || context.begun.elapsed() >= context.limit
+    });
+    missing.is_empty()
 }
 
 fn shows(step: &Transition<'_>, evidence: Evidence) -> bool {

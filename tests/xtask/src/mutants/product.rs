@@ -95,12 +95,8 @@ const VERDICTS: &[(&str, &str, i32, &str)] = &[
     ),
     // It needs a sync that finishes only some of the pending writes.
     ("assume_vote_is_durable_with_its_term", "check small-cluster", 1, "VIOLATED VoteOnce"),
-    (
-        "omit_acknowledgement_after_sync",
-        "check small-cluster",
-        1,
-        "the model never reached command_committed",
-    ),
+    // A write then needs a repeated message, which the searches for the goals find.
+    ("omit_acknowledgement_after_sync", "check small-cluster", 0, "exact searches reach all"),
     (
         "trust_the_log_of_the_last_leader",
         "replay models/mutants/trust_the_log_of_the_last_leader.txt",

@@ -16,7 +16,7 @@ const FOLDER: &str = "models/edits/product";
 
 /// Mutations and variants that harm a client in a small model.
 const HARMFUL: [&str; 10] = [
-    "answer_before_the_entry_is_applied",
+    "answer_a_read_as_a_follower",
     "append_a_command_twice",
     "apply_the_whole_log_again",
     "commit_with_half",
