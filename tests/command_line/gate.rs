@@ -123,9 +123,11 @@ fn a_gate_that_is_stopped_never_passes_and_names_the_rounds_that_have_ended() {
 
     assert_eq!(gate.wait().unwrap().code(), Some(2), "{report}");
     let next = " --threads 2 --allow-timeout --no-exhaust --rounds 1\n";
-    for expected in [" EXHAUSTED ", "but the gate was interrupted\n", ", but only ", next] {
+    for expected in [" EXHAUSTED ", "but the gate was interrupted\n", next] {
         assert!(report.contains(expected), "{expected}: {report}");
     }
+    let unwrapped = Vec::from_iter(report.split_whitespace()).join(" ");
+    assert!(unwrapped.contains(", but only "), "{report}");
 }
 
 #[test]

@@ -175,7 +175,8 @@ impl Report<'_> {
         let mut promise =
             format!("each feature of Raft{others} and each pair of them on three servers");
         if left_out == 0 {
-            promise += ", each feature on four";
+            let and = if self.promises_small_cluster() { "" } else { "and " };
+            promise += &format!(", {and}each feature on four");
         }
         if self.promises_small_cluster() {
             promise += ", and small-cluster, the model of the servers in src/thin";
