@@ -177,8 +177,8 @@ impl Checks {
         sets: &Sets,
         parts: &Parts,
     ) -> Result<(), Halt> {
-        for place in 0..parts.names.servers() {
-            self.check_members(key, place, &sets.members[place], parts)?;
+        for (place, members) in sets.members[..parts.names.servers()].iter().enumerate() {
+            self.check_members(key, place, members, parts)?;
         }
         self.check_replicas(key, sets, parts)
     }

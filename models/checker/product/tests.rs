@@ -1,6 +1,7 @@
 //! Tests of the engine. The mutations of the core test that it evaluates each property.
 
-use super::groups::Sets;
+use super::groups::{Group, Sets};
+use super::key::Key;
 use super::{Brake, Halt, KeptVotes, Product};
 use crate::model::assumptions::Scope;
 use crate::{Bounds, PlainModel, PlainState, StopReason, find};
@@ -8,6 +9,7 @@ use quorate_cluster::{Action, Cluster, SyncGranularity};
 use quorate_specification::properties::{Check, END_TO_END, PROPERTIES, PropertyInfo};
 use rustc_hash::FxHashSet;
 use stateright::Model;
+use std::collections::BTreeSet;
 
 fn bounds_of(name: &str) -> Bounds {
     Bounds { refinement: false, ..find(name).expect("a named model").bounds }
@@ -124,7 +126,8 @@ fn each_exact_state_lies_in_a_group() {
     let sync = SyncGranularity::Immediate;
     let with_requests = Bounds { commands: 1, reads: 1, max_log: 2, ..PAIR };
     let with_a_change = Bounds { voters: 2, changes: 1, max_log: 2, sync, ..Bounds::LEAST };
-    for bounds in [Bounds { crashes: 1, sync, ..Bounds::LEAST }, with_requests, with_a_change] {
+    let with_rivals = Bounds { elections: 2, sync, ..Bounds::LEAST };
+    for bounds in [with_rivals, with_requests, with_a_change] {
         let states = confirm(bounds);
         assert!(states > 50, "{states} in {bounds:?}");
     }
@@ -135,6 +138,32 @@ fn each_exact_state_lies_in_a_group() {
 fn each_exact_state_with_pre_votes_lies_in_a_group() {
     let states = confirm(Bounds { pre_vote: true, crashes: 1, ..Bounds::LEAST });
     assert!(states > 10_000, "{states}");
+}
+
+/// The test of closure shares this function with the search.
+#[test]
+fn renamed_sets_have_the_renamed_servers_and_messages() {
+    let mut product = product(Bounds::LEAST);
+    assert_eq!(product.search(), Ok(()));
+    let Product { parts, inputs, groups, .. } = &product;
+
+    let values = |key: &Key, sets: &Sets| {
+        let mut servers = BTreeSet::new();
+        for (view, numbers) in key.views.iter().zip(&sets.members) {
+            let ids = numbers.ones().map(|number| parts.members.with_view(*view)[number]);
+            servers.extend(ids.map(|id| parts.members.server(&parts.names, id)));
+        }
+        let messages = sets.messages.ones().map(|id| inputs.action(id as u32).clone());
+        (servers, BTreeSet::from_iter(messages))
+    };
+
+    for Group { key, sets, .. } in (0..groups.len()).map(|id| groups.get(id)) {
+        for renaming in parts.names.all() {
+            let renamed = sets.renamed(key, renaming, parts, inputs);
+            let expected = parts.names.apply(&values(key, sets), renaming);
+            assert_eq!(values(&key.renamed(renaming, parts), &renamed), expected);
+        }
+    }
 }
 
 #[test]
