@@ -10,7 +10,7 @@ use crate::model::assumptions::{Assumption, Contradiction};
 use crate::model::atomic_step::{AtomicStep, PerformedAction};
 use quorate_cluster::{Action, Cluster, Command, Server, State};
 use quorate_core::{Input, Role, ServerSet};
-use quorate_specification::assumptions::{Stepped, leader_inputs, remove_refused};
+use quorate_specification::assumptions::{Stepped, SymmetryTest, leader_inputs, remove_refused};
 use quorate_specification::guarded;
 
 impl Steps {
@@ -82,10 +82,15 @@ impl Steps {
         false
     }
 
+    /// Returns the test of symmetry, if the search needs it. A validating run has its own test, whose
+    /// failure is a violation.
+    fn symmetry_test(&self) -> Option<&SymmetryTest> {
+        if self.checks.rename.is_some() { None } else { self.symmetry.as_deref() }
+    }
+
     /// Returns whether a step of the core depends neither on dead fields nor on names.
     fn step_passes(&self, case: &(State, Input<Command>), action: &Action) -> bool {
-        // A validating run has its own test of symmetry, whose failure is a violation.
-        let test = self.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
+        let test = self.symmetry_test();
         test.is_some_and(|test| test.has_passed(case))
             || (self.ignores_dead_field(case, action)
                 && test.is_none_or(|test| test.step(&self.parts.setup.parameters, case)))
@@ -93,7 +98,7 @@ impl Steps {
 
     /// Returns whether the restart after a crash or a wipe does not depend on names.
     fn restart_passes(&self, server: &Server, action: &Action) -> bool {
-        let test = self.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
+        let test = self.symmetry_test();
         let mut after = server.clone();
         match action {
             Action::Crash { keep, .. } => drop(after.disk.crash(*keep)),

@@ -5,8 +5,8 @@
 //! The messages follow, in the order in which the states with one view have met them.
 
 use super::halt::Halt;
-use super::names::{Id, Names, Renaming, Table, item_of, place_of};
-use crate::fast::MAX_MESSAGES;
+use super::names::{Id, Names, Renaming, Table, item_of};
+use crate::fast::{MAX_MESSAGES, place_of};
 use crate::model::assumptions::Scope;
 use crate::{Bounds, BudgetUse};
 use fixedbitset::FixedBitSet;

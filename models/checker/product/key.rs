@@ -2,9 +2,10 @@
 
 use super::halt::Halt;
 use super::members::View;
-use super::names::{IDENTITY, Id, MAX_SERVERS, Renaming, place_of};
+use super::names::{IDENTITY, Id, MAX_SERVERS, Renaming};
 use super::parts::Parts;
 use crate::BudgetUse;
+use crate::fast::place_of;
 use quorate_cluster::ActionKind;
 use quorate_core::Term;
 

@@ -1,5 +1,6 @@
 //! Numbers values together with their renamed versions, so that a renaming is one lookup.
 
+use crate::fast::place_of;
 use quorate_cluster::{Permute, Setup};
 use quorate_core::{Configuration, ServerId};
 use quorate_specification::assumptions::{keeps_first_configuration, permutations};
@@ -23,11 +24,6 @@ pub(super) const MAX_SERVERS: usize = Configuration::MAX_VOTERS;
 /// The number of servers that exchange their names. Each step runs under all renamings, and five
 /// servers have 120 of them.
 const RENAMED_SERVERS: usize = 5;
-
-/// Returns the position of a server in arrays of all servers.
-pub(super) const fn place_of(server: ServerId) -> usize {
-    server.get() as usize - 1
-}
 
 /// The renamings of the servers.
 pub(super) struct Names {

@@ -9,7 +9,7 @@ use crate::checks::{Context, Ending, NotRun, Outcome};
 use quorate_models::{Assumption, ModelCheck, ProductAttempt, walk};
 use quorate_specification::{Transition, reachability};
 
-/// The random runs that may show the features of a model. A few hundred usually do.
+/// The random runs that may show the features of a model, before the exact search takes over.
 const RUNS: usize = 2_000;
 
 /// The same for a model whose exact search would take far longer than these runs.
