@@ -169,10 +169,10 @@ impl Judge<'_> {
         Ok(())
     }
 
-    /// Requires that the budget ends without a violation.
+    /// Requires that the gate, or its budget, ends without a violation.
     pub(super) fn finds_nothing(&self, variant: &Patch, unit: Duration) -> Result<(), String> {
         let command = format!("{JUDGE} --budget {}ms", (unit * SAFE_UNITS).as_millis());
-        self.run(&with_options(&command, variant), 2).map(drop)
+        self.run_expecting(&with_options(&command, variant), &[0, 2]).map(drop)
     }
 
     /// Requires that the bound on terms hides no run of [`SKIPS_TERMS`], in any command.
@@ -220,6 +220,11 @@ impl Judge<'_> {
 
     /// Runs the command, requires an exit code, and returns the standard output.
     fn run(&self, arguments: &str, exit_code: i32) -> Result<String, String> {
+        self.run_expecting(arguments, &[exit_code])
+    }
+
+    /// Runs the command, requires one of some exit codes, and returns the standard output.
+    fn run_expecting(&self, arguments: &str, exit_codes: &[i32]) -> Result<String, String> {
         let mut command = Command::new(self.program);
         command.args(arguments.split(' ')).current_dir(self.tree);
         command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
@@ -227,12 +232,12 @@ impl Judge<'_> {
         let output = command.output().map_err(|error| format!("`{arguments}`: {error}"))?;
 
         let report = String::from_utf8_lossy(&output.stdout).into_owned();
-        if output.status.code() == Some(exit_code) {
+        if output.status.code().is_some_and(|code| exit_codes.contains(&code)) {
             return Ok(report);
         }
         let end = report.rsplit("\n\n").next().unwrap_or_default();
         let notes = String::from_utf8_lossy(&output.stderr);
-        Err(format!("`{arguments}`: {}; expected {exit_code}\n{end}{notes}", output.status))
+        Err(format!("`{arguments}`: {}; expected {exit_codes:?}\n{end}{notes}", output.status))
     }
 }
 
