@@ -80,3 +80,19 @@ export async function perform(page, action) {
 /** Returns the actions of the run. */
 export const actionsOf = (page) =>
   page.locator(".step[title]").evaluateAll((steps) => steps.map((step) => step.title));
+
+/** Stops a server, and waits until the page shows it. */
+export async function stop(page, id) {
+  await page.getByRole("button", { name: `Stop ${id}`, exact: true }).click();
+  await page.locator(`tr[data-key="${id}"] .role.down`).waitFor();
+}
+
+/**
+ * Stops n2 and n3. Of three servers, none can then be elected, so a search for a leader runs until
+ * it is cancelled. Returns the number of steps.
+ */
+export async function stopMajority(page) {
+  await stop(page, "n2");
+  await stop(page, "n3");
+  return (await actionsOf(page)).length;
+}

@@ -7,10 +7,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { actionsOf, atStep, explore, openPage, perform, QUORATE } from "./browser.js";
-
-/** A goal that three servers cannot reach: the first vote of another server makes a leader. */
-const UNREACHABLE = "repeated_vote_ignored";
+import { actionsOf, atStep, explore, openPage, perform, QUORATE, stop, stopMajority } from "./browser.js";
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
@@ -38,28 +35,28 @@ test("a user searches for a goal by keyboard, goes on from there, and cancels a 
   await page.goBack();
   await atStep(page, 5, 5);
 
-  await page.getByLabel("Go on until").selectOption(UNREACHABLE);
-  await button.click();
+  const last = await stopMajority(page);
+  await search(page, "leader_elected");
   await page.locator(".progress", { hasText: "random runs" }).waitFor();
   await page.addScriptTag({ content: AXE });
   const { violations } = await page.evaluate(() => globalThis.axe.run());
   assert.deepEqual(violations.map(({ id }) => id), []);
   await button.click();
   await page.locator("#answer", { hasText: "does not prove" }).waitFor();
-  await atStep(page, 5, 5);
+  await atStep(page, last, last);
 });
 
 test("a search needs no more than 390 pixels, and the user can act meanwhile", async () => {
   const { address } = await explore();
   const page = await openPage(address, { viewport: { width: 390, height: 844 } });
-  await page.getByLabel("Go on until").selectOption(UNREACHABLE);
-  await page.locator('[data-key="search"]').click();
+  const last = await stopMajority(page);
+  await search(page, "leader_elected");
   await page.locator(".progress", { hasText: "random runs" }).waitFor();
   const excess = await page.evaluate(() =>
     document.documentElement.scrollWidth - document.documentElement.clientWidth);
   assert.equal(excess, 0);
-  await perform(page, "election_timeout n2");
-  await atStep(page, 1, 1);
+  await perform(page, "election_timeout n1");
+  await atStep(page, last + 1, last + 1);
   await page.locator('[data-key="search"]').click();
   await page.locator("#answer", { hasText: "does not prove" }).waitFor();
 });
@@ -91,11 +88,6 @@ async function openFailover(page, step) {
     location.hash = `${location.hash.split(".")[0]}.${target}`;
   }, step);
   await atStep(page, step);
-}
-
-async function stop(page, id) {
-  await page.getByRole("button", { name: `Stop ${id}`, exact: true }).click();
-  await page.locator(`tr[data-key="${id}"] .role.down`).waitFor();
 }
 
 function scratchFolder(context) {
@@ -142,8 +134,7 @@ test("a search keeps the servers down that a line `calm` names", async () => {
 
 test("a search commits no write without a majority, and does not start without a server", async () => {
   const page = await newPage();
-  await stop(page, "n2");
-  await stop(page, "n3");
+  await stopMajority(page);
   const before = await actionsOf(page);
   await search(page, "write_done");
   await page.locator(".progress", { hasText: /\d\d random runs/ }).waitFor();
@@ -168,8 +159,9 @@ test("the steps of a search have a caption of their own", async () => {
 
 test("a search pauses Play", async () => {
   const page = await newPage();
+  await stopMajority(page);
   await page.locator('[data-key="play"]').click();
-  await search(page, UNREACHABLE);
+  await search(page, "leader_elected");
   assert.equal(await page.locator('[data-key="play"]').textContent(), "Play");
   await page.locator(".progress", { hasText: "random run" }).waitFor();
   await page.locator('[data-key="search"]').click();

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { actionsOf, atStep, explore, openPage, perform } from "./browser.js";
+import { actionsOf, atStep, explore, openPage, perform, stopMajority } from "./browser.js";
 import { failOver } from "./playing.js";
 
 const PAGE = pathToFileURL(process.env.QUORATE_PAGE
@@ -43,7 +43,8 @@ test("a user steps, searches and makes mistakes without a server", async () => {
   await page.reload();
   await page.locator(".role.leader").waitFor();
 
-  await page.getByLabel("Go on until").selectOption("repeated_vote_ignored");
+  await stopMajority(page);
+  await page.getByLabel("Go on until").selectOption("leader_elected");
   await page.locator('[data-key="search"]').click();
   await page.locator(".progress", { hasText: "random run" }).waitFor();
   await page.locator('[data-key="search"]').click();

@@ -95,8 +95,8 @@ fn a_search_can_be_cancelled_and_says_what_it_covered() {
     let address = start();
     let own = format!("Host: {address}\r\n");
     assert!(ask(address, "GET /search", &own, "").1.contains("ended"));
-    // The first vote of another server makes a leader, so no candidate gets a second copy.
-    let request = format!("repeated_vote_ignored\n{SCENARIO}");
+    // Without a majority, nobody is elected.
+    let request = format!("leader_elected {{n2,n3}}\n{SCENARIO}");
     let (_, state) = ask(address, "POST /search", &own, &request);
     assert!(state.contains(r#""state":"running""#), "{state}");
     let (status, state) = ask(address, "DELETE /search", &own, "");
