@@ -6,7 +6,7 @@ use crate::step::{Step, Work};
 
 /// Runs node with the arguments in `$0`, beside copies of the tests and their libraries.
 pub(crate) const NODE_SCRIPT: &str = "cp tests/browser/*.js target/browser && \
-                           CHROMIUM=$(command -v chromium) node $0";
+    CHROMIUM=$(command -v chromium-headless-shell || command -v chromium) node $0";
 
 const ENVIRONMENT: &[(&str, &str)] = &[
     ("QUORATE", QUORATE),
