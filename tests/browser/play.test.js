@@ -48,6 +48,19 @@ describe("Play", { concurrency: 2 }, () => {
     await failOver(await openPage((await explore()).address));
   });
 
+  test("Play is disabled until the run of a link has loaded", async () => {
+    const page = await openCluster("servers=3 network=faulty");
+    const { promise: released, resolve: release } = Promise.withResolvers();
+    await page.route("**/steps", (route) => released.then(() => route.continue()));
+    await page.reload({ waitUntil: "commit" });
+    assert.ok(await page.locator('[data-key="play"]').isDisabled());
+    assert.ok(await page.getByLabel("Speed").isDisabled());
+
+    release();
+    await play(page);
+    await press(page, "Pause");
+  });
+
   test("a link keeps the stopped servers, and a minority elects nobody", async () => {
     const page = await openCluster("servers=3 network=faulty");
     await press(page, "Stop n1");

@@ -69,6 +69,9 @@ export class Player {
     }, "Play");
     const options = SPEEDS.map((speed) => h("option", { value: speed, selected: speed === 1 }, `${speed}×`));
     this.speed = h("select", { "aria-label": "Speed", title: "Speed", onchange: () => this.update() }, options);
+    // There is nothing to play until the page has loaded its run.
+    this.button.disabled = true;
+    this.speed.disabled = true;
     document.getElementById("player")?.append(this.button, this.speed);
     this.followInput();
   }
@@ -136,6 +139,8 @@ export class Player {
     const introduction = this.page.isForeign ? undefined : introductionOf(run);
     this.caption.show(run.frames, step, { isPlaying: this.isPlaying, rest, introduction });
     this.button.textContent = this.isPlaying ? "Pause" : "Play";
+    this.button.disabled = false;
+    this.speed.disabled = false;
     document.body.classList.toggle("playing", this.isPlaying);
     // While the run plays, screen readers announce the captions, and not every step.
     document.getElementById("position")?.setAttribute("aria-live", this.isPlaying ? "off" : "polite");
