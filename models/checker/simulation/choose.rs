@@ -152,6 +152,7 @@ impl Chooser {
             let kind = self.sums.iter().find(|(_, sum)| point < *sum);
             let kind = kind.map_or(ActionKind::ElectionTimeout, |(kind, _)| *kind);
             if let Some(action) = self.choose_of(kind, cluster, random)
+                && has_its_server(&action, cluster)
                 && let Some(action) = self.intercept(action, cluster, random)
             {
                 return action;
@@ -289,6 +290,11 @@ impl Chooser {
     }
 }
 
+/// Returns whether the server of an action exists. An edited core may send a message to any server.
+fn has_its_server(action: &Action, cluster: &Cluster) -> bool {
+    action.server().is_none_or(|id| cluster.server(id).is_some())
+}
+
 /// Returns a configuration with random voters, unless there is none. The other servers are learners.
 fn any_configuration(cluster: &Cluster, random: &mut fastrand::Rng) -> Option<Configuration> {
     let all: ServerSet = cluster.servers.iter().map(|server| server.state.id).collect();
@@ -358,6 +364,31 @@ mod tests {
             !cluster.server(*server).expect("it exists").state.configuration().is_near(next)
         };
         assert!(occurs(true, is_distant) && !occurs(false, is_distant));
+    }
+
+    #[test]
+    fn a_message_to_a_missing_server_never_arrives() {
+        let faults = Faults::ALL;
+        let plan =
+            Plan { servers: 3, seed: 1, actions: 1, episode: 1, faults, checks: Checks::Steps };
+        let stray = Envelope {
+            from: ServerId::new(1).expect("an id"),
+            to: ServerId::new(4).expect("an id"),
+            term: quorate_core::Term(1),
+            message: quorate_core::Message::TimeoutNow,
+        };
+        for number in 0..20 {
+            let setup = episode_setup(&plan, number);
+            let mut random = fastrand::Rng::with_seed(number);
+            let mut chooser = Chooser::new(&plan, setup, number % 2 == 0, &mut random);
+            let mut cluster = Cluster::new(&setup);
+            cluster.network.send(stray.clone());
+
+            for _ in 0..100 {
+                let action = chooser.choose(&cluster, &[], &mut random);
+                assert!(cluster.perform(&setup.parameters, &action).is_ok(), "{action}");
+            }
+        }
     }
 
     #[test]
