@@ -74,7 +74,10 @@ async function search(page, goal) {
   await page.locator('[data-key="search"]').click();
 }
 
-const found = (page) => page.locator("#notice", { hasText: /actions? until/ }).waitFor();
+/** The limit of a wait for a search, which the server itself ends after a minute. */
+const WHOLE_SEARCH = { timeout: 90_000 };
+
+const found = (page) => page.locator("#notice", { hasText: /actions? until/ }).waitFor(WHOLE_SEARCH);
 
 const answer = (page, hasText) => page.locator("#answer", { hasText }).waitFor();
 
