@@ -380,7 +380,8 @@ mod tests {
         for number in 0..20 {
             let setup = episode_setup(&plan, number);
             let mut random = fastrand::Rng::with_seed(number);
-            let mut chooser = Chooser::new(&plan, setup, number % 2 == 0, &mut random);
+            let has_rare_inputs = number < 10;
+            let mut chooser = Chooser::new(&plan, setup, has_rare_inputs, &mut random);
             let mut cluster = Cluster::new(&setup);
             cluster.network.send(stray.clone());
 
