@@ -26,17 +26,23 @@ pub(crate) fn check_names(program: &Program, harness: &[PathBuf]) -> Result<(), 
     ))
 }
 
-/// Returns the lines of the harness that name a function: in a string, or as a variant of an enum.
+/// Returns the lines of the harness that name a function. A private one has only one such line.
 fn mentions(name: &'static str, harness: &[PathBuf]) -> Vec<String> {
-    let short = ItemPath::parse(name).name;
-    let forms = [format!("\"{name}\""), format!("\"{short}\""), format!("    {short},")];
+    let read = |file: &PathBuf| quorate_text::read(file, MAX_SOURCE_BYTES).unwrap_or_default();
+    let texts = Vec::from_iter(harness.iter().map(read));
+    let is_contract = |line: &str| line.starts_with("#[proves(") && line.contains(name);
+
+    // The steps that prove a contract may select the function by a variant of an enum.
+    let mut forms = vec![format!("\"{name}\"")];
+    if texts.iter().flat_map(|text| text.lines()).any(is_contract) {
+        let short = ItemPath::parse(name).name;
+        forms.extend([format!("\"{short}\""), format!("    {short},")]);
+    }
 
     let mut places = Vec::new();
-    for file in harness {
-        let text = quorate_text::read(file, MAX_SOURCE_BYTES).unwrap_or_default();
+    for (file, text) in harness.iter().zip(&texts) {
         for (number, line) in (1..).zip(text.lines()) {
-            let is_proved = line.starts_with("#[proves(") && line.contains(name);
-            if is_proved || forms.iter().any(|form| line.contains(form)) {
+            if is_contract(line) || forms.iter().any(|form| line.contains(form)) {
                 places.push(format!("{}:{number}", file.display()));
             }
         }
@@ -73,6 +79,16 @@ fn edits_in(executed: &BTreeSet<&str>, program: &Program, core: &Path) -> Vec<St
         }
     }
     edits
+}
+
+/// Returns the functions and constants of the core that have uncommitted edits.
+pub(crate) fn edited_functions(program: &Program, core: &Path) -> BTreeSet<&'static str> {
+    let mut edited = BTreeSet::new();
+    for file in &program.files {
+        let lines = edited_lines(core, file).unwrap_or_default();
+        edited.extend(lines.into_iter().filter_map(|line| item_around(program, file, line)));
+    }
+    edited
 }
 
 /// Returns the last function or constant that begins at or before a line.

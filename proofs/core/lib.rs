@@ -18,12 +18,15 @@
 //! | attribute | meaning |
 //! |---|---|
 //! | `#[step]`, `#[step(Enum)]`, `#[step(actions)]` | one step, or one for each variant or abstract action |
+//! | `#[step("Log::get")]` | one step for this function, whose path is its argument |
 //! | `#[proves("Log::get, Log::after")]` | on a step: its goals are the contracts of these public functions. See [`interface`] |
 //! | `#[replaces("Log::replace_after")]` | on a function: it is called instead. On a type alias: `any` makes this type instead, and `T::open` and `T::seal` convert |
 //! | `#[looping("Step::replicate_to")]` | returns the `Loop` for each loop of this function. `local("name")` returns a variable of it |
 //! | `#![reads("../replica/peers/rewrite.rs")]` | the executor reads this file, which uses the core, like a file of the core |
 //! | `#[parameter_of("LogParts")]` | on a public constant: the value of the const parameter with its name |
 //! | `#[splits]` | the function splits the path, although it has no `&mut` parameter |
+//!
+//! On a function, the name of a constant can stand for the text in an attribute.
 //!
 //! | built-in | meaning |
 //! |---|---|

@@ -4,20 +4,16 @@ mod blame;
 mod coverage;
 mod edits;
 mod mutations;
+mod order;
+mod parallel;
 
 use clap::Parser;
+use parallel::{in_parallel, with_progress};
 use quorate_core_proof::executor::{Program, Settings, Solver, Step};
-use quorate_core_proof::progress::{self, Progress};
 use quorate_core_proof::proof::{Options, Outcome, harness_files, prove_counting};
 use quorate_core_proof::{interface, scope};
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
-
-/// The executor recurses as deeply as the code that it runs.
-const STACK_BYTES: usize = 256 << 20;
 
 /// The name that the harness has for the file of `--transport`.
 const TRANSPORT: &str = "../replica/peers/rewrite.rs";
@@ -57,7 +53,7 @@ struct Arguments {
     /// The number of steps that run at once [default: the number of cores]
     #[arg(long)]
     threads: Option<std::num::NonZeroUsize>,
-    /// Stops at the first failure
+    /// Stops at the first failure, and begins with refusals and the steps that reach your edits
     #[arg(long)]
     first: bool,
     /// Stores the answers of the solver in this folder, and trusts those that are there
@@ -113,7 +109,12 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
         arguments.threads.or(std::thread::available_parallelism().ok()).map_or(1, usize::from);
     let first = arguments.first || arguments.mutations.is_some();
     let options = Options { settings, first, keep: arguments.keep, threads };
-    let outcomes = prove_all(program, &steps, &options, &arguments.core);
+    let groups = if arguments.first && steps.len() > 1 {
+        order::likely_failures_first(program, &steps, &options, &arguments.core)
+    } else {
+        vec![steps.clone()]
+    };
+    let outcomes = prove_all(program, &groups, &options, &arguments.core);
     if let Some(code) = report_failure(&outcomes, &version) {
         return Ok(code);
     } else if !arguments.steps.is_empty() {
@@ -153,24 +154,33 @@ fn report_failure(outcomes: &[Outcome], version: &str) -> Option<ExitCode> {
     Some(ExitCode::from(3))
 }
 
-/// Runs steps in parallel, and prints their progress and their results.
+/// Runs the steps of each group in parallel, and prints their results. A group that fails is the
+/// last. Returns the outcomes in the order of the program's steps.
 fn prove_all(
     program: &'static Program,
-    steps: &[&'static Step],
+    groups: &[Vec<&'static Step>],
     options: &Options,
     core: &Path,
 ) -> Vec<Outcome> {
-    let progress = Progress::default();
-    let prove = |step: &&'static Step| {
-        let outcome =
-            progress.of_step(&step.name, |on_path| prove_counting(program, step, options, on_path));
-        let outcome = blame::with_edits(outcome, program, core);
-        print_step(step, &outcome);
-        let goes_on = outcome.is_proved() || !options.first;
-        (outcome, goes_on)
-    };
-    let show = |line| eprintln!("{line}");
-    progress.shown_during(progress::INTERVAL, show, || in_parallel(steps, options.threads, &prove))
+    let mut outcomes = Vec::new();
+    for group in groups {
+        outcomes.extend(with_progress(|progress| {
+            in_parallel(group, options.threads, &|step| {
+                let outcome = progress
+                    .of_step(&step.name, |on_path| prove_counting(program, step, options, on_path));
+                let outcome = blame::with_edits(outcome, program, core);
+                print_step(step, &outcome);
+                let goes_on = outcome.is_proved() || !options.first;
+                ((&step.name, outcome), goes_on)
+            })
+        }));
+        if outcomes.iter().any(|(_, outcome)| !outcome.is_proved()) {
+            break;
+        }
+    }
+
+    outcomes.sort_by_key(|(name, _)| program.steps.iter().position(|step| step.name == **name));
+    outcomes.into_iter().map(|(_, outcome)| outcome).collect()
 }
 
 fn read(file: &Path) -> Result<String, String> {
@@ -188,32 +198,6 @@ fn select(program: &'static Program, names: &[String]) -> Result<Vec<&'static St
         steps.extend(new);
     }
     if steps.is_empty() { Err("the harness has no steps".into()) } else { Ok(steps) }
-}
-
-/// Returns the results of `work` in the order of the items. After it returns false, no item starts.
-fn in_parallel<T: Sync, R: Send>(
-    items: &[T],
-    threads: usize,
-    work: &(dyn Fn(&T) -> (R, bool) + Sync),
-) -> Vec<R> {
-    let (next, results) = (AtomicUsize::new(0), Mutex::new(BTreeMap::new()));
-    let worker = || {
-        while let k = next.fetch_add(1, Ordering::Relaxed)
-            && let Some(item) = items.get(k)
-        {
-            let (result, goes_on) = work(item);
-            results.lock().expect("no thread panics with this lock").insert(k, result);
-            next.fetch_add(if goes_on { 0 } else { items.len() }, Ordering::Relaxed);
-        }
-    };
-    // The scope passes on the panic of a thread, so no result can be missing.
-    std::thread::scope(|scope| {
-        for _ in 0..threads.min(items.len()) {
-            let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
-            thread.spawn_scoped(scope, worker).expect("the system starts a thread");
-        }
-    });
-    results.into_inner().expect("no thread has panicked").into_values().collect()
 }
 
 fn print_step(step: &Step, outcome: &Outcome) {

@@ -1,7 +1,8 @@
 //! Runs the proof on each mutation of the core. It must fail at a goal, unless a list says why not.
 
 use crate::edits::EDITS;
-use crate::{in_parallel, read};
+use crate::parallel::in_parallel;
+use crate::read;
 use quorate_core_proof::executor::{Program, Step};
 use quorate_core_proof::proof::{Options, Outcome, prove};
 use quorate_core_proof::scope;

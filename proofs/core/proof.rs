@@ -1,7 +1,8 @@
 //! Runs steps of the induction, and asks the solver about each of their goals.
 
 use crate::executor::{
-    Answer, At, Goal, Path, Program, Ranges, Script, Settings, Solver, Step, explore,
+    Answer, At, Goal, Machine, Path, Program, Ranges, Run, Script, Settings, Solver, Step, Value,
+    explore,
 };
 use crate::prover::Prover;
 use std::collections::BTreeSet;
@@ -195,10 +196,7 @@ pub fn prove_counting(
 ) -> Outcome {
     let (mut outcome, mut error) = (Outcome::default(), None);
     let mut solver = Solver::new(options.settings.clone());
-    let run = |machine: &mut crate::executor::Machine<'_>| {
-        machine.trace = true;
-        machine.run(step)
-    };
+    let run = |machine: &mut Machine<'_>| run_traced(machine, step);
     let explored = explore(program, &mut solver, &run, &mut |path, solver| {
         on_path(outcome.paths + 1);
         outcome
@@ -210,4 +208,42 @@ pub fn prove_counting(
         outcome.crash = solver.crash();
     }
     outcome
+}
+
+/// What the paths of a step show without any of its goals. It proves nothing.
+#[derive(Default)]
+pub struct Rehearsal {
+    /// The number of goals.
+    pub goals: usize,
+    /// The functions whose source ran.
+    pub executed: BTreeSet<&'static str>,
+    /// Whether the executor has refused a path.
+    pub is_refused: bool,
+}
+
+/// Runs all paths of a step, but asks about no goal. Calls `on_path` as [`prove_counting`] does.
+pub fn rehearse(
+    program: &'static Program,
+    step: &Step,
+    options: &Options,
+    on_path: &dyn Fn(usize),
+) -> Rehearsal {
+    let mut rehearsal = Rehearsal::default();
+    let mut paths = 0;
+    let mut solver = Solver::new(options.settings.clone());
+    let run = |machine: &mut Machine<'_>| run_traced(machine, step);
+    let explored = explore(program, &mut solver, &run, &mut |path, _| {
+        paths += 1;
+        on_path(paths);
+        rehearsal.goals += path.goals.len();
+        rehearsal.executed.extend(&path.executed);
+        true
+    });
+    rehearsal.is_refused = explored.is_err();
+    rehearsal
+}
+
+fn run_traced(machine: &mut Machine<'_>, step: &Step) -> Run<Value> {
+    machine.trace = true;
+    machine.run(step)
 }

@@ -36,7 +36,7 @@ const HINTS: [&str; 3] = ["fn lemma", "fn bound_of(", "fn numbers_in("];
 
 /// The trusted functions that are mere definitions, so that any file may call them.
 const DEFINITIONS: &str = "memory numbered is_log last_of sealed has_configuration voter has count \
-                           size are_most is_command is_proposed request_at";
+                           size are_most is_command is_proposed request_at membership_index_of";
 
 /// The functions that add a hypothesis or end a path, with the only files that may call them.
 const RESTRICTED: [(&str, &[&str]); 6] = [

@@ -24,12 +24,17 @@ struct Roles {
 }
 
 impl Roles {
-    fn of(attributes: &[syn::Attribute]) -> Roles {
+    /// Reads the attributes. The name of a constant stands for its text.
+    fn of(attributes: &[syn::Attribute], lowering: &Lowering) -> Roles {
+        let arguments = |wanted| {
+            let resolve = |argument| lowering.texts.get(argument).copied().unwrap_or(argument);
+            attribute(attributes, wanted).into_iter().map(resolve).collect()
+        };
         Roles {
-            steps: attribute(attributes, "step"),
-            loops: attribute(attributes, "looping"),
-            replaced: attribute(attributes, "replaces"),
-            proved: attribute(attributes, "proves"),
+            steps: arguments("step"),
+            loops: arguments("looping"),
+            replaced: arguments("replaces"),
+            proved: arguments("proves"),
         }
     }
 
@@ -227,7 +232,7 @@ impl Program {
         };
         let is_unusual =
             signature.asyncness.is_some() || !signature.receiver().is_none_or(is_plain);
-        let roles = Roles::of(attributes);
+        let roles = Roles::of(attributes, lowering);
         if is_unusual || !lowering.is_trusted && !roles.is_empty() {
             return lowering.refuse(signature, "this kind of function", Remedy::ITEM);
         }

@@ -82,7 +82,7 @@ impl Program {
     fn steps_of(&self, family: &StepFamily) -> Lowered<Vec<Step>> {
         let StepFamily { function, cases } = *family;
         let step = |argument: Name| Step {
-            name: format!("{}.{argument}", function.name),
+            name: format!("{}.{}", function.name, ItemPath::parse(argument).name),
             function,
             argument: Some(argument),
         };
@@ -92,6 +92,7 @@ impl Program {
             None if cases == "actions" => {
                 Ok(self.protocol.actions.iter().map(|action| step(intern(&action.name))).collect())
             }
+            None if cases.contains("::") => Ok(vec![step(cases)]),
             None if cases.is_empty() => {
                 Ok(vec![Step { name: function.name.into(), function, argument: None }])
             }

@@ -9,6 +9,7 @@ use super::syntax::{
     Parameter, Pattern, Type, Width,
 };
 use super::term::{Name, Term, intern};
+use std::collections::BTreeMap;
 use syn::parse::{Parse, ParseStream};
 use syn::punctuated::Punctuated;
 use syn::spanned::Spanned;
@@ -64,6 +65,8 @@ pub(super) struct Lowering {
     pub is_trusted: bool,
     /// The modules of the core.
     pub modules: Vec<Name>,
+    /// The constants of the harness that are literal texts.
+    pub texts: BTreeMap<Name, Name>,
     /// The meaning of `Self`.
     pub owner: Name,
     /// The current implementation of a trait, in the form `<Type as Trait>`.

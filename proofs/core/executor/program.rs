@@ -26,7 +26,7 @@ pub struct Step {
     pub name: String,
     /// A function of the harness.
     pub function: &'static Function,
-    /// The name of a variant or of an abstract action.
+    /// The name of a variant or of an abstract action, or the path of a function.
     pub argument: Option<Name>,
 }
 
@@ -48,7 +48,7 @@ pub struct Contract {
 /// An attribute `step`, which `linking` expands once all enums are known.
 pub(super) struct StepFamily {
     pub function: &'static Function,
-    /// The argument of the attribute: an enum, `actions`, or nothing.
+    /// The argument of the attribute: an enum, `actions`, the path of a function, or nothing.
     pub cases: Name,
 }
 
@@ -145,6 +145,8 @@ impl Program {
             program.declare_file(file, &mut lowering)?;
         }
         lowering.is_core = false;
+        let items = harness.iter().flat_map(|file| &file.syntax.items);
+        lowering.texts = items.filter_map(text_constant).collect();
         for file in &harness {
             program.declare_file(file, &mut lowering)?;
         }
@@ -220,6 +222,15 @@ fn parse_file(file: &str, text: &str) -> Result<syn::File, String> {
         _ => true,
     });
     Ok(syntax)
+}
+
+/// Returns the name and the text in `const NAME: &str = "text";`.
+fn text_constant(item: &Item) -> Option<(Name, Name)> {
+    let Item::Const(constant) = item else { return None };
+    let syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(text), .. }) = &*constant.expr else {
+        return None;
+    };
+    Some((name(&constant.ident), intern(&text.value())))
 }
 
 /// Returns the name in `mod name;`, unless it could hide a type or a crate. An attribute could

@@ -223,7 +223,8 @@ fn appended(start: &Start, w: &World, entries: _, count: int) -> World {
     let (t, last, added) = (x.term, x.last + count, |i| entries[i - (x.last + 1)]);
     let is_new = |u, i| u == t && x.last < i && i <= last;
     let entry = map(|i| ite(is_new(t, i), added(i), x.entry(i)));
-    state.log.entries.items = numbered(entry, x.snapshot + 1, state.log.entries.len() + count);
+    state.log.entries.items =
+        numbered(entry, x.snapshot + 1, state.log.entries.items.len() + count);
     let a = Abstract {
         last: map(|u| ite(u == t, last, a.last(u))),
         tlog: map(|u, i, v| a.tlog(u, i, v) || is_new(u, i) && v == t),

@@ -18,7 +18,7 @@ fn entry_of(log: &Log, index: int) -> Entry {
 /// the snapshot.
 fn is_indexed(log: &Log) -> bool {
     let (held, snapshot) = (log.last_membership.0, log.snapshot.last.index.0);
-    log.snapshot.membership_index().0 <= snapshot
+    membership_index_of(&log.snapshot).0 <= snapshot
         && held <= last_of(log)
         && implies(snapshot < held, is_membership(entry_of(log, held).payload))
         && forall(|i| is_passed_over(log, i))

@@ -10,8 +10,8 @@
 
 /// The functions of the core that may run before a `given`, because the invariant and the first
 /// effects use them. None can change the state, and no `given` calls one.
-const BEFORE_ASSUMPTIONS: &str = "Configuration::is_joint Effects::default Role::follower Role::is_leader \
-    Role::leader Snapshot::membership_index";
+const BEFORE_ASSUMPTIONS: &str =
+    "Configuration::is_joint Effects::default Role::follower Role::is_leader Role::leader";
 
 /// The steps that together prove the invariant.
 const INDUCTION: &str = "first_start crash end_of_write input receive tail other_server";

@@ -56,13 +56,13 @@ fn flow_control() -> Loop {
 
 /// These loops also move next indices, which must stay within reach.
 #[looping("Step::replicate_to")]
-#[looping("Step::replicate_to_all")]
+#[looping(REPLICATE_TO_ALL)]
 fn replicating() -> Loop {
     Loop { changes: |_| changing([FLOW, NEXT]), holds: |_| next_is_within_reach(WORLD.state) }
 }
 
 /// The reads that still wait keep their part of the coupling.
-#[looping("Step::answer_reads")]
+#[looping(ANSWER_READS)]
 fn answering() -> Loop {
     reveal("old.reads_wait_for_the_commits, old.reads_wait_for_a_new_round");
     let holds = |w| reads_wait_for_the_commits(w) && reads_wait_for_a_new_round(w);
@@ -70,7 +70,7 @@ fn answering() -> Loop {
 }
 
 /// `last_applied` advances at most to `ready`, and each write that still waits has its entry.
-#[looping("Step::apply_committed")]
+#[looping(APPLY_COMMITTED)]
 fn applying_entries() -> Loop {
     let (first, Some(ready)) = (WORLD.state.last_applied, local("ready")) else {
         out_of_scope("ready")

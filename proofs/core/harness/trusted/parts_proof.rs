@@ -40,21 +40,16 @@ fn are_equal_lists(a: _, b: _) -> bool {
     a.len() == b.len() && begins_with_list(a, b)
 }
 
-/// The functions whose replacements promise something.
-enum OfParts {
-    starting_at,
-    len,
-    last,
-    get,
-    range,
-    push,
-    truncate,
-    remove_first,
-}
-
 /// Runs a function and its replacement on the same list, and proves that they agree. Assumes
 /// `is_in_parts`, and proves it again after each change.
-#[step(OfParts)]
+#[step(PARTS_STARTING_AT)]
+#[step(PARTS_LEN)]
+#[step(PARTS_LAST)]
+#[step(PARTS_GET)]
+#[step(PARTS_RANGE)]
+#[step(PARTS_PUSH)]
+#[step(PARTS_TRUNCATE)]
+#[step(PARTS_REMOVE_FIRST)]
 fn log_parts(name: _) {
     read("LogParts*");
     let (at, to) = (named::<usize>("at"), named::<usize>("to"));
@@ -62,29 +57,35 @@ fn log_parts(name: _) {
     proved_by("log_parts", is_in_parts(STORED));
     given("short logs", model.items.len() <= LONGEST);
     let agrees = |holds| goal("the parts behave like a list", holds);
-    match name {
-        "starting_at" => {
-            STORED = LogParts::starting_at(at);
-            goal("the parts keep their sizes", STORED.missing < SIZE);
-            return agrees(STORED.earlier.is_empty() && STORED.last.is_empty());
-        }
-        "len" => return agrees(STORED.len() == parts_len(model)),
-        "last" => return agrees(STORED.last() == parts_last(model)),
-        "get" => return agrees(STORED.get(at) == parts_get(model, at)),
-        "range" => {
-            let (real, expected) = (STORED.range(at, to), parts_range(model, at, to));
-            return agrees(are_equal_lists(slots_of(real), slots_of(expected)));
-        }
-        "push" => (STORED.push(at), parts_push(&mut model, at)),
-        "truncate" => (STORED.truncate(at), parts_truncate(&mut model, at)),
-        "remove_first" => (STORED.remove_first(at), parts_remove_first(&mut model, at)),
-    };
+    if name == PARTS_STARTING_AT {
+        STORED = body(name, at);
+        goal("the parts keep their sizes", STORED.missing < SIZE);
+        return agrees(STORED.earlier.is_empty() && STORED.last.is_empty());
+    } else if name == PARTS_LEN {
+        return agrees(body(name, &STORED) == parts_len(model));
+    } else if name == PARTS_LAST {
+        return agrees(body(name, &STORED) == parts_last(model));
+    } else if name == PARTS_GET {
+        return agrees(body(name, &STORED, at) == parts_get(model, at));
+    } else if name == PARTS_RANGE {
+        let (real, expected) = (body(name, &STORED, at, to), parts_range(model, at, to));
+        return agrees(are_equal_lists(slots_of(real), slots_of(expected)));
+    }
+
+    body(name, &mut STORED, at);
+    if name == PARTS_PUSH {
+        parts_push(&mut model, at);
+    } else if name == PARTS_TRUNCATE {
+        parts_truncate(&mut model, at);
+    } else {
+        parts_remove_first(&mut model, at);
+    }
     goal("the parts keep their sizes", is_in_parts(STORED));
     agrees(are_equal_lists(concatenated(STORED), model.items));
 }
 
 /// The list remains a prefix of the old one, with all elements that `truncate` must keep.
-#[looping("LogParts::truncate")]
+#[looping(PARTS_TRUNCATE)]
 fn dropping_parts() -> Loop {
     let old = concatenated(STORED);
     let holds = move |_| {
