@@ -76,7 +76,8 @@ pub(crate) fn changed_count(outcome: &CheckOutcome, recorded: u64) -> String {
 /// Returns the line that keeps a changed count from reading as a verdict on the edit.
 pub(crate) fn meaning_of_changed_count() -> String {
     let text = "the protocol has changed, and may be unsafe; these bounds show no violation, but most \
-                bugs need others, which the next command tries";
+                bugs need others, which the gate tries; if it passes, `cargo xtask renew` records \
+                the counts that CI compares";
     line("meaning", text)
 }
 

@@ -25,6 +25,10 @@ const NOT_SEEN: &str = "a bug that needs more servers, terms, entries or feature
 const NO_PRODUCT_SEARCH: &str = "only the product search is fast enough for them, and it does not \
     suit formulas, or a core that favours some servers, skips terms or has far more states";
 
+/// A frequent reason why a promised search does not end.
+const COUNTER: &str = "a counter in the core's state can be the cause, because each of its values is \
+    another state; statistics belong in events (Effects::events)";
+
 /// The step after a gate without a violation.
 const PROOF: &str =
     "`cargo prove-core` needs no bounds, and flags some bugs that no search reaches";
@@ -227,6 +231,9 @@ impl Report<'_> {
         if !stopped.is_empty() {
             out.push_str(&line("cut short", &names(&stopped)));
         }
+        if stopped.iter().any(|record| is_promise_beyond_a_limit(record)) {
+            out.push_str(&line("hint", COUNTER));
+        }
 
         let vacuous = self.records(|record| matches!(record.outcome.ending, Ending::Vacuous(_)));
         if !vacuous.is_empty() {
@@ -286,6 +293,12 @@ const fn gap_in_words(gap: Gap) -> &'static str {
         Gap::Vacuous => "a feature never happened",
         Gap::Unchecked => "a property of yours went unchecked",
     }
+}
+
+fn is_promise_beyond_a_limit(record: &Record) -> bool {
+    use StopReason::{Memory, States, Time};
+    record.duty == Duty::Promised
+        && matches!(record.outcome.ending, Ending::Stopped(States(_) | Time(_) | Memory(_)))
 }
 
 fn passed(records: &[&Record]) -> usize {
