@@ -2,7 +2,10 @@
 //!
 //! Below each line of the script, a file records the servers that the line changed. The test fails
 //! if the script is impossible, if it violates an unexpected property, or if the record differs.
-//! `UPDATE=1 cargo test --test scenarios` rewrites the records.
+//! `UPDATE=1 cargo test --test scenarios` rewrites the records, and so does `cargo xtask renew`.
+//!
+//! A script that delivers single messages can become impossible because a correct core sends other
+//! ones. That fails only a test in `tests/pinned.txt`.
 
 use quorate_specification::{Scenario, replay, summarise};
 use std::path::{Path, PathBuf};
@@ -70,14 +73,42 @@ fn check_heading(text: &str) -> Result<(), String> {
     Err("the explanation has no citation".to_owned())
 }
 
-/// Only this test reads and writes the files, because tests run at the same time.
+/// Returns why a script that delivers single messages does not fit the core, if it does not.
+fn misfit(text: &str) -> Option<String> {
+    if !text.lines().any(|line| line.starts_with("deliver ")) {
+        return None;
+    }
+    replay(&Scenario::parse(text).ok()?).err().map(|error| error.to_string())
+}
+
+#[test]
+fn scripts_of_messages_fit_the_core() {
+    let mut failures = Vec::new();
+    for file in files() {
+        let text = std::fs::read_to_string(&file).expect("a scenario");
+        failures.extend(misfit(&text).map(|why| format!("{}: {why}", file.display())));
+    }
+    assert!(failures.is_empty(), "\n{}\n", failures.join("\n"));
+}
+
+#[test]
+fn only_a_script_of_messages_can_be_a_misfit() {
+    let delivery = "election_timeout n1\nsync n1 1\ndeliver n1>n2 RequestVote";
+    assert_eq!(misfit(&script(delivery)), None);
+    assert!(misfit(&script(&delivery.replace("RequestVote", "TimeoutNow"))).is_some());
+    assert_eq!(misfit(&script("elect n1 {n2}\nexpect n2 leader")), None);
+    assert_eq!(misfit(&script(&format!("{delivery}\nwipe n1"))), None);
+}
+
+/// Only this test writes the files.
 #[test]
 fn scenario_files_have_a_heading_and_the_current_record() {
-    let update = std::env::var_os("UPDATE").is_some_and(|value| value == "1");
+    let update = std::env::var_os("UPDATE").is_some_and(|value| value == "1" || value == "renew");
     let mut failures = Vec::new();
     for file in files() {
         let text = std::fs::read_to_string(&file).expect("a scenario");
         let recorded = match update {
+            _ if misfit(&text).is_some() => Ok(()),
             true => run(&text).map(|now| {
                 if now != text {
                     std::fs::write(&file, now).expect("a writable file");
@@ -89,7 +120,7 @@ fn scenario_files_have_a_heading_and_the_current_record() {
             failures.push(format!("{}: {why}", file.display()));
         }
     }
-    let hint = "to record the current results: UPDATE=1 cargo test --test scenarios";
+    let hint = "`cargo xtask renew` records the current states, but changes no script";
     assert!(failures.is_empty(), "\n{}\n{hint}\n", failures.join("\n"));
 }
 

@@ -140,9 +140,9 @@ fn a_misspelt_or_misplaced_input_fails_the_job() {
 }
 
 #[test]
-fn the_job_for_branch_protection_needs_the_success_of_both_jobs() {
+fn the_job_for_branch_protection_needs_the_success_of_each_job() {
     let (_, job) = WORKFLOW.split_once("\n  test:\n").expect("the job");
-    assert!(job.starts_with("    needs: [tiers, end-to-end]\n"), "{job}");
+    assert!(job.starts_with("    needs: [gate, tests"), "{job}");
 
     let script = job.lines().find_map(|line| line.strip_prefix("      - run: ")).expect("a step");
     let passes = |results: &str| {

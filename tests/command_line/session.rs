@@ -1,5 +1,6 @@
 //! Runs the command and compares its output with a golden file.
 
+mod golden;
 pub(crate) mod next_commands;
 
 use quorate_support::is_progress;
@@ -134,22 +135,9 @@ impl Session {
         again
     }
 
-    /// Compares the output with the golden file. `UPDATE=1` rewrites that file.
+    /// Compares the output with the golden file.
     pub(crate) fn end(self) {
-        let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/command_line/golden");
-        let file = golden.join(format!("{}.txt", self.name));
-        if std::env::var_os("UPDATE").is_some_and(|value| value == "1") {
-            fs::write(&file, &self.text).expect("the golden file can be written");
-        }
-        let expected = fs::read_to_string(&file).unwrap_or_default();
-        let difference =
-            (1..).zip(expected.lines().zip(self.text.lines())).find(|(_, (a, b))| a != b);
-        if let Some((line, (expected, now))) = difference {
-            let file = file.display();
-            panic!("{file}:{line}: golden: {expected}\nnow: {now}\nUPDATE=1 rewrites the file");
-        }
-        let lengths = (expected.lines().count(), self.text.lines().count());
-        assert_eq!(lengths.0, lengths.1, "{}: lines; UPDATE=1 rewrites it", file.display());
+        golden::compare(self.name, &self.text);
     }
 }
 

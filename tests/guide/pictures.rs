@@ -86,7 +86,7 @@ fn pictures_show_the_stories() {
         if env::var_os("UPDATE").is_some() {
             fs::write(root().join(&path), &picture).expect("a writable picture");
         }
-        assert!(read(&path) == picture, "{path} is outdated; run this test with UPDATE=1");
+        assert!(read(&path) == picture, "{path} is outdated; run `cargo xtask renew`");
         assert!(page.text.contains(&format!("]({file})")), "the page does not show {file}");
     }
 }

@@ -14,8 +14,8 @@ pub(crate) struct IgnoredTests {
     program: &'static str,
     /// The name of a selected test contains one of these texts, unless there are none.
     filters: &'static [&'static str],
-    /// The name of a selected test contains none of these texts.
-    skipped: &'static [&'static str],
+    /// The name of a selected test contains no text of these lists.
+    skipped: &'static [&'static [&'static str]],
     namespace: Option<Namespace>,
     environment: &'static [(&'static str, &'static str)],
 }
@@ -46,8 +46,8 @@ impl IgnoredTests {
         IgnoredTests { filters, ..self }
     }
 
-    /// Leaves out the tests whose names contain one of these texts.
-    pub(crate) const fn except(self, skipped: &'static [&'static str]) -> IgnoredTests {
+    /// Leaves out the tests whose names contain a text of these lists.
+    pub(crate) const fn except(self, skipped: &'static [&'static [&'static str]]) -> IgnoredTests {
         IgnoredTests { skipped, ..self }
     }
 
@@ -68,7 +68,8 @@ impl IgnoredTests {
     pub(crate) fn contains(&self, test: &Test<'_>) -> bool {
         let has_any = |texts: &[&str]| texts.iter().any(|text| test.name.contains(text));
         let is_named = self.filters.is_empty() || has_any(self.filters);
-        test.is_ignored && test.program.name == self.program && is_named && !has_any(self.skipped)
+        let is_skipped = has_any(&self.skipped.concat());
+        test.is_ignored && test.program.name == self.program && is_named && !is_skipped
     }
 
     /// Builds the program outside the namespace, where cargo can still fetch dependencies.
@@ -83,7 +84,7 @@ impl IgnoredTests {
         words.extend(self.cargo_test());
         words.extend(["--offline", "--", "--ignored"]);
         words.extend(self.filters);
-        for text in self.skipped {
+        for text in self.skipped.concat() {
             words.extend(["--skip", text]);
         }
         Job::of_line(step, &words, self.environment)
@@ -141,7 +142,7 @@ mod tests {
     use super::{Assignment, IgnoredTests, Test, check, ignored};
     use crate::artifacts::TestProgram;
 
-    const DISKS: IgnoredTests = ignored("wal").named(&["disk", "sync"]).except(&["many"]);
+    const DISKS: IgnoredTests = ignored("wal").named(&["disk", "sync"]).except(&[&["many"]]);
 
     #[test]
     fn an_ignored_test_without_a_command_fails() {

@@ -24,7 +24,7 @@ mod harness;
 mod in_ci;
 mod matrix;
 mod order;
-mod patch;
+pub(crate) mod patch;
 mod product;
 pub(crate) mod superset;
 pub(crate) mod thin_model;

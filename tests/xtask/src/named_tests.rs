@@ -3,23 +3,30 @@
 //! **A test runs in the same tier and build as without these options.** The summary counts the
 //! matching tests of the built programs that have not run, and names their commands. A name that
 //! selects no test is a failure.
+//!
+//! `--without-checker` selects the programs that a variant of Raft can pass.
 
+use crate::checker_tests;
 use crate::ignored_tests::{self, Assignment};
 use crate::tally::Tally;
+use crate::test_lists::PINNED;
 use crate::test_processes::{self, Test};
 use crate::test_programs::{self, SecondTier};
 use crate::test_targets::{self, Build, Target};
 use std::collections::BTreeMap;
+use std::path::Path;
 
 pub(crate) const NAME_OPTION: &str = "--name";
 pub(crate) const PROGRAM_OPTION: &str = "--program";
+pub(crate) const WITHOUT_CHECKER_OPTION: &str = "--without-checker";
 
-/// The values of both options. An empty list selects everything.
+/// The values of the options. An empty list selects everything.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Filter {
     /// The name of a selected test contains one of these texts.
     names: Vec<String>,
     programs: Vec<String>,
+    without_checker: bool,
 }
 
 impl Filter {
@@ -36,6 +43,10 @@ impl Filter {
             let values = match option {
                 NAME_OPTION => &mut filter.names,
                 PROGRAM_OPTION => &mut filter.programs,
+                WITHOUT_CHECKER_OPTION if attached.is_none() => {
+                    filter.without_checker = true;
+                    continue;
+                }
                 _ => {
                     others.push(argument.to_owned());
                     continue;
@@ -51,9 +62,9 @@ impl Filter {
         Ok((filter, others))
     }
 
-    /// Returns whether neither option is given.
+    /// Returns whether no option is given.
     pub(crate) fn is_empty(&self) -> bool {
-        self.names.is_empty() && self.programs.is_empty()
+        *self == Filter::default()
     }
 
     fn has_name(&self, name: &str) -> bool {
@@ -62,6 +73,10 @@ impl Filter {
 
     fn has_program(&self, name: &str) -> bool {
         self.programs.is_empty() || self.programs.iter().any(|program| program == name)
+    }
+
+    fn has_kind(&self, name: &str, folder: &Path) -> bool {
+        !(self.without_checker && checker_tests::has(name, folder))
     }
 }
 
@@ -80,10 +95,18 @@ fn try_run(filter: &Filter, build: Build, assignments: &[Assignment]) -> Result<
         build.only(&selected)?
     };
 
+    let pinned = PINNED.ids()?;
     let mut tests = Vec::new();
     let mut left_out: BTreeMap<String, usize> = BTreeMap::new();
     for test in test_processes::list(&programs)? {
-        if !filter.has_name(&test.name) {
+        if !filter.has_name(&test.name)
+            || !filter.has_kind(&test.program.name, &test.program.folder)
+        {
+            continue;
+        }
+        // That option is for the job of a pull request.
+        if filter.without_checker && pinned.contains(&test.id()) {
+            *left_out.entry("pinned; run cargo xtask test pinned".to_owned()).or_default() += 1;
             continue;
         }
         match why_left_out(&test, build, &second_tier, assignments) {
@@ -132,6 +155,7 @@ fn select_targets<'a>(
         .iter()
         .filter(is_in_tier)
         .filter(|target| filter.has_program(&target.name))
+        .filter(|target| filter.has_kind(&target.name, &target.folder))
         .collect())
 }
 
@@ -228,6 +252,23 @@ mod tests {
         assert_eq!(built(line, Build::Unoptimised).unwrap(), ["xtask"]);
         assert_eq!(built(line, Build::Optimised).unwrap(), ["executor"]);
         assert!(built("--program xtsak", Build::Optimised).unwrap_err().contains(", xtask"));
+    }
+
+    #[test]
+    fn a_variant_keeps_the_tests_of_the_core_and_the_servers() {
+        let targets = test_targets::list().unwrap();
+        let second_tier = SecondTier::new(&targets).unwrap();
+        let (filter, _) = parse("--without-checker").unwrap();
+        let selected = select_targets(&filter, Build::Unoptimised, &targets, &second_tier).unwrap();
+        let has = |name| selected.iter().any(|target| target.name == name);
+
+        for kept in ["quorate_core", "core", "properties", "thin", "wal", "cluster", "xtask"] {
+            assert!(has(kept), "{kept}");
+        }
+        for dropped in ["quorate_models", "specification", "evaluate", "scenarios", "command_line"]
+        {
+            assert!(!has(dropped), "{dropped}");
+        }
     }
 
     #[test]

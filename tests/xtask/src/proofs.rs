@@ -32,14 +32,20 @@ pub(crate) const OF_THE_PROTOCOL: Work = Work::Sequence(&[
 /// The tests of the executor that take minutes.
 const LONG_TESTS: &[&str] = &["seeding::", "vacuity::", "steps::many", "generated::many"];
 
+/// The tests of the proof that quote the source of today's core, to edit it.
+const EDITING_TESTS: &[&str] = &["blame::", "command::", "interface::", "remedies::", "rewrites::"];
+
 /// The proof of the core. The tests of its executor build it.
 const CORE_PROOF: &str = "target/debug/quorate-core-proof";
 
 /// Tests the executor against rustc and the compiled core, and then proves the core.
 pub(crate) const OF_THE_CORE: Work = Work::Sequence(&[
-    Work::Ignored(&[ignored("executor").except(LONG_TESTS)]),
+    Work::Ignored(&[ignored("executor").except(&[LONG_TESTS, EDITING_TESTS])]),
     Work::Lines(&[line(&[CORE_PROOF])]),
 ]);
+
+/// Tests the verdicts and reports of the proof on edits of the core.
+pub(crate) const OF_EDITED_CORES: Work = Work::Ignored(&[ignored("executor").named(EDITING_TESTS)]);
 
 /// Runs the long tests of the executor. Tests that the proof of the core is not vacuous, and that it
 /// fails for known bugs. The mutations share the answers of the solver, but begin without any. A

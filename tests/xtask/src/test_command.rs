@@ -1,7 +1,7 @@
 //! `cargo xtask test`: runs the selected steps or tests, and prints their results.
 
 use crate::lanes::{self, Scheduled};
-use crate::named_tests::{self, Filter, NAME_OPTION, PROGRAM_OPTION};
+use crate::named_tests::{self, Filter, NAME_OPTION, PROGRAM_OPTION, WITHOUT_CHECKER_OPTION};
 use crate::passed::Passed;
 use crate::programs::WEB_ASSEMBLY;
 use crate::selection::{ALL_OPTION, CI_OPTION, Selection, WITHOUT_SERVER_OPTION};
@@ -12,7 +12,7 @@ use crate::steps::{self, CI, FULL, QUICK, QUICK_WITHOUT_SERVER};
 use crate::tally::Tally;
 use crate::test_targets::Build;
 use crate::version::version;
-use crate::{USAGE_ERROR, install, jobs, workspace_root};
+use crate::{USAGE_ERROR, install, jobs, renew, workspace_root};
 use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -53,8 +53,8 @@ fn run_named_tests(filter: &Filter, other_arguments: &[String]) -> u8 {
             "tests" => {}
             _ => {
                 return usage_error(&format!(
-                    "{NAME_OPTION} and {PROGRAM_OPTION} take one value each, and select from the \
-                     step tests; omit {argument:?}"
+                    "{NAME_OPTION} TEXT, {PROGRAM_OPTION} PROGRAM and {WITHOUT_CHECKER_OPTION} \
+                     select from the step tests; omit {argument:?}"
                 ));
             }
         }
@@ -86,6 +86,10 @@ fn run_steps(arguments: &[String]) -> u8 {
     rows.extend(runner.run_tier(&SECOND, lanes::divide(&selection.ci)));
     rows.extend(runner.run_tier(&THIRD, vec![lanes::single(&selection.full)]));
     println!("\n{}\n", table(&rows, begun.elapsed().as_secs_f64()));
+
+    if rows.iter().any(|row| row.result.failed > 0 && renew::STEPS.contains(&row.name)) {
+        println!("{}\n", renew::ADVICE);
+    }
 
     let tally: Tally = rows.into_iter().map(|row| row.result).sum();
     let code = tally.report();

@@ -53,11 +53,17 @@ impl<'a> Test<'a> {
 
     /// Runs the test in the folder and with the environment that cargo would use.
     pub(crate) fn run(self) -> Finished<'a> {
+        self.run_with(&[])
+    }
+
+    /// Runs the test with further environment variables.
+    pub(crate) fn run_with(self, environment: &[(&str, &str)]) -> Finished<'a> {
         let TestProgram { name: program, path, folder } = self.program;
         let mut command = Command::new("sh");
         command.args(["-c", TIMED, "sh"]).arg(path).args(["--exact", &self.name]);
         forget_package(&mut command);
         command.env("CARGO_MANIFEST_DIR", folder).current_dir(folder);
+        command.envs(environment.iter().copied());
         let name = format!("tests: {program} {}", self.name);
         let (succeeded, text) = capture(&name, command);
         let (output, cpu_seconds) = cpu_time::split_off(&text).unwrap_or((&text, 0.0));

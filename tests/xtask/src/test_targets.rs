@@ -8,6 +8,7 @@ use crate::commands::{BUILD, UNOPTIMISED, output, run_line};
 use crate::tally::Tally;
 use crate::{ci_packages, full_server};
 use serde_json::Value;
+use std::path::PathBuf;
 use std::process::Command;
 
 /// The target directory of [`Build::Instrumented`].
@@ -26,6 +27,8 @@ pub(crate) struct Target {
     /// The name of its test program. Targets of different packages can have the same name.
     pub(crate) name: String,
     package: String,
+    /// The folder of that package.
+    pub(crate) folder: PathBuf,
     /// `lib`, `bin`, `test` or `example`.
     kind: String,
 }
@@ -58,10 +61,13 @@ pub(crate) fn list() -> Result<Vec<Target>, String> {
 
     let mut targets = Vec::new();
     for package in elements(&metadata["packages"]) {
+        let mut folder = PathBuf::from(string(&package["manifest_path"]));
+        folder.pop();
         for described in elements(&package["targets"]) {
             let target = Target {
                 name: string(&described["name"]),
                 package: string(&package["name"]),
+                folder: folder.clone(),
                 kind: string(&described["kind"][0]),
             };
             if target.is_only_in_ci() && described["doctest"] == true {

@@ -2,7 +2,7 @@ use super::compile::{RECIPE, find_broken};
 use super::matrix::{CheckResult, MutationResult, agrees, page, printed};
 use super::patch::{EndToEnd, EndToEndExpected, Expected};
 use super::patch::{parse, read_all};
-use super::tree::{Tree, git_apply};
+use super::tree::Tree;
 use super::verdict::{Kill, Pass, Verdict};
 use super::{FOLDER, PAGE, SAMPLE};
 use crate::workspace_root;
@@ -27,18 +27,10 @@ const GOOD: &str = "\
 +new
 ";
 
+/// The step `patches` requires that they apply.
 #[test]
-fn all_patches_have_a_valid_header_and_apply() {
-    let root = workspace_root();
-    let patches = super::read_with_variants().unwrap();
-    let problems: Vec<String> = patches
-        .iter()
-        .filter_map(|patch| {
-            let problem = git_apply(&root, &patch.files(), &["--check"]).err()?;
-            Some(format!("{}: {problem}", patch.path.display()))
-        })
-        .collect();
-    assert!(problems.is_empty(), "{}", problems.join("\n"));
+fn all_patches_have_a_valid_header() {
+    assert!(super::read_with_variants().unwrap().len() > 100);
 }
 
 #[test]
