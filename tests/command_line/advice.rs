@@ -7,8 +7,8 @@ fn other_words_for_a_command_work() {
     let mut session = Session::new("other_words");
     for (typed, meant) in [
         ("version", "--version"),
-        ("show failover", "replay failover"),
-        ("show figure-8 --verbose", "replay figure-8 --verbose"),
+        ("show busy", "replay busy"),
+        ("show split-vote --verbose", "replay split-vote --verbose"),
     ] {
         let run = session.run(typed);
         assert_eq!(run.code, Some(0), "{typed}: {}", run.stderr);

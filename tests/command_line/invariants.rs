@@ -149,7 +149,7 @@ fn ci_checks_the_file_in_its_models() {
 fn commands_without_liveness_refuse_a_temporal_formula() {
     let mut session = Session::new("invariants_temporal");
     session.write("live.tla", "Live == <>[]TRUE");
-    for command in ["simulate --steps 10", "audit .", "replay figure-8", "explore --html a.html"] {
+    for command in ["simulate --steps 10", "audit .", "replay busy", "explore --html a.html"] {
         let run = session.run(&format!("{command} --invariant live.tla"));
         assert_eq!(run.code, Some(65), "{command}: {}{}", run.stdout, run.stderr);
         assert!(run.stderr.contains("quorate check"), "{command}: {}", run.stderr);

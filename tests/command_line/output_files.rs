@@ -8,9 +8,9 @@ use std::{io, thread};
 
 /// Command lines that end with an option for an output file. Some of them read that file first.
 const LINES: &[&str] = &[
-    "replay figure-8 --html",
-    "replay figure-8 --mermaid",
-    "replay figure-8 --itf",
+    "replay split-vote --html",
+    "replay split-vote --mermaid",
+    "replay split-vote --itf",
     "show leader_elected --save",
     "simulate --steps 100 --coverage",
     #[cfg(feature = "servers")]

@@ -69,7 +69,7 @@ fn a_pipe_without_a_definition_is_no_mapping() {
         run_in_bash(&session, &script)
     };
 
-    for command in ["check pair --threads 1", "ci", "simulate --steps 10", "replay failover"] {
+    for command in ["check pair --threads 1", "ci", "simulate --steps 10", "replay busy"] {
         for pipe in ["<(false)", r"<(echo '\* Limit == 1')", "<(echo error: no such file)"] {
             let refused = run(command, pipe);
             refused.must_fail(65);
@@ -77,7 +77,7 @@ fn a_pipe_without_a_definition_is_no_mapping() {
         }
     }
     for file in ["empty.tla", "/dev/null"] {
-        assert_eq!(run("replay failover", file).code, Some(0), "{file}");
+        assert_eq!(run("replay busy", file).code, Some(0), "{file}");
     }
 }
 

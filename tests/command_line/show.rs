@@ -121,7 +121,7 @@ fn bounds_decide_the_answer_and_the_report_names_them() {
         "show leader_elected --refinement yes",
         "show leader_elected --leader-timeouts ordered",
         "show leader_elected --model standard --duplicates 1",
-        "show leader_elected --from figure-8 --model pair --servers 2",
+        "show leader_elected --from split-vote --model pair --servers 2",
     ]);
     session.end();
 }

@@ -36,7 +36,7 @@ fn each_command_judges_the_messages_of_a_step() {
     let commands: [&[&str]; 4] = [
         &["check", "pair"],
         &["simulate", "--servers", "3", "--steps", "3000", "--threads", "1"],
-        &["replay", "failover"],
+        &["replay", "busy"],
         &["audit", RECORDINGS],
     ];
     for command in commands {

@@ -43,10 +43,9 @@ fn table() -> Vec<(&'static str, String)> {
     rows
 }
 
-/// Checks a model, which must pass with the count in the README. Returns the rest of its verdict.
+/// Checks a model, which must pass. Returns the first line of its verdict, and the rest.
 #[track_caller]
-fn pass(name: &str) -> String {
-    let (_, states) = table().into_iter().find(|row| row.0 == name).expect("a row in the README");
+fn pass(name: &str) -> (String, String) {
     let begun = Instant::now();
     let output = run(&[name]);
     let verdict = String::from_utf8(output.stdout).unwrap();
@@ -58,12 +57,11 @@ fn pass(name: &str) -> String {
     }
 
     let (first_line, rest) = verdict.split_once('\n').unwrap();
-    assert_eq!(
-        first_line,
-        format!("EXHAUSTED {name}: every property holds in all {states} states"),
-        "if the change of the count is intended, update models/thin/README.md"
+    assert!(
+        first_line.starts_with(&format!("EXHAUSTED {name}: every property holds")),
+        "{verdict}"
     );
-    rest.to_owned()
+    (first_line.to_owned(), rest.to_owned())
 }
 
 #[test]
@@ -77,25 +75,29 @@ fn a_failover_passes_and_the_verdict_names_its_limits() {
   lacks     slow disks, heartbeats, Pre-Vote, snapshots, membership changes, transfers, liveness
 An unsafe edit can pass. To check a change, see \"Check every change\" in README.md.
 ";
-    assert_eq!(pass("failover"), expected);
+    assert_eq!(pass("failover").1, expected);
 }
 
 #[test]
 fn a_read_is_checked_and_answered() {
-    let verdict = pass("read");
+    let (_, verdict) = pass("read");
     assert!(verdict.contains(" NoStaleRead\n  reached   Commit, Read, Overwrite\n"), "{verdict}");
 }
 
 #[test]
 fn the_shipped_parameters_have_pre_vote() {
-    let verdict = pass("shipped");
+    let (_, verdict) = pass("shipped");
     assert!(verdict.contains("  lacks     slow disks, heartbeats, snapshots, "), "{verdict}");
 }
 
 #[test]
 fn every_model_has_the_count_in_the_readme() {
-    for (name, _) in table() {
-        pass(name);
+    for (name, states) in table() {
+        assert_eq!(
+            pass(name).0,
+            format!("EXHAUSTED {name}: every property holds in all {states} states"),
+            "if the change of the count is intended, update models/thin/README.md"
+        );
     }
 }
 

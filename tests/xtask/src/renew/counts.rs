@@ -1,8 +1,8 @@
-//! Records the counts of the searches that the jobs of a pull request run.
+//! Records the counts of the searches of the test command and of the second tier.
 
 use super::Leftovers;
 use crate::jobs::{Job, capture};
-use crate::steps::MODELS_OF_CI;
+use crate::steps::{MODELS_OF_CI, PINNED_MODELS};
 
 /// Builds the command as `cargo gate` does, so that the two share the build.
 const BUILD: &[&str] =
@@ -23,24 +23,32 @@ const MODELS_OF_TESTS: &[&[&str]] = &[
 /// The options that keep the bounds of a named model. A search with another one has no count.
 const SAME_BOUNDS: [&str; 2] = ["--search", "--plain"];
 
-/// Runs the searches until one fails. That one records nothing.
+/// Runs the searches. One that does not pass records nothing.
 pub(super) fn renew() -> Result<Leftovers, String> {
     let build = Job::of_line("renew", BUILD, &[("CARGO_TARGET_DIR", "target")]);
     if build.run_alone().failed > 0 {
         return Err("the checker does not compile".to_owned());
     }
 
-    for model in MODELS_OF_TESTS.iter().chain(MODELS_OF_CI).filter(|model| has_count(model)) {
-        let words = [&[QUORATE, "check"], *model, &["--update-counts"]].concat();
-        let Job { name, command } = Job::of_line("renew", &words, &[]);
-        println!("== {name}");
-        let (succeeded, report) = capture(&name, command);
-        if !succeeded {
-            print!("{report}");
-            return Err(format!("`cargo quorate check {}` does not pass", model.join(" ")));
-        }
+    let required = MODELS_OF_TESTS.iter().chain(MODELS_OF_CI).filter(|model| has_count(model));
+    Ok(Leftovers {
+        refused: required.filter_map(|model| record(model).err()).collect(),
+        for_later: PINNED_MODELS.iter().filter_map(|model| record(model).err()).collect(),
+    })
+}
+
+/// Runs a search and records its counts. The error has its command and its verdict.
+fn record(arguments: &[&str]) -> Result<(), String> {
+    let words = [&[QUORATE, "check"], arguments, &["--update-counts"]].concat();
+    let Job { name, command } = Job::of_line("renew", &words, &[]);
+    println!("== {name}");
+    let (succeeded, report) = capture(&name, command);
+    if succeeded {
+        return Ok(());
     }
-    Ok(Leftovers::default())
+
+    let verdict = report.lines().find(|line| line.starts_with(char::is_uppercase));
+    Err(format!("`cargo quorate check {}`: {}", arguments.join(" "), verdict.unwrap_or(&report)))
 }
 
 fn has_count(arguments: &[&str]) -> bool {

@@ -5,8 +5,8 @@
 use super::Leftovers;
 use crate::jobs::{self, AT_ONCE};
 use crate::test_lists::PINNED;
-use crate::test_processes::{self, Test};
-use crate::test_targets::Build;
+use crate::test_processes;
+use crate::test_targets::{self, Build, Target};
 use crate::workspace_root;
 use std::fs;
 
@@ -30,32 +30,40 @@ const GOLDEN_HEADING: &str = "# The output of the test ";
 
 /// Runs these tests in the build of the test command.
 pub(super) fn renew() -> Result<Leftovers, String> {
-    let programs = Build::Unoptimised.all()?;
-    let tests = test_processes::list(&programs)?;
-    let find = |id: (&str, &str)| {
-        let test = tests.iter().find(|test| test.id() == id).cloned();
-        test.ok_or(format!("{} has no test {}", id.0, id.1))
-    };
+    // The command contains the scenarios, so it is built again after they have changed.
+    let mut leftovers = Leftovers::default();
+    run(&[SCENARIOS], &mut leftovers)?;
 
     let golden_tests = golden_tests()?;
-    let of_golden_files = golden_tests.iter().map(|name| ("command_line", name.as_str()));
-    let readers = READERS.into_iter().chain(of_golden_files).map(find);
-    let mut readers = readers.collect::<Result<Vec<Test<'_>>, String>>()?;
-    readers.retain(|test| !test.is_ignored);
+    let mut readers = Vec::from(READERS);
+    readers.extend(golden_tests.iter().map(|name| ("command_line", name.as_str())));
+    run(&readers, &mut leftovers)?;
+    Ok(leftovers)
+}
 
-    let mut finished = vec![find(SCENARIOS)?.run_with(UPDATE)];
-    finished.extend(jobs::side_by_side(readers, AT_ONCE, |test| test.run_with(UPDATE)));
+/// Builds and runs some tests, and adds their failures to the leftovers.
+fn run(ids: &[(&str, &str)], leftovers: &mut Leftovers) -> Result<(), String> {
+    let targets = test_targets::list()?;
+    let is_needed = |target: &&Target| ids.iter().any(|(program, _)| *program == target.name);
+    let programs = Build::Unoptimised.only(&Vec::from_iter(targets.iter().filter(is_needed)))?;
+
+    let mut tests = test_processes::list(&programs)?;
+    tests.retain(|test| ids.contains(&test.id()));
+    if let Some((program, name)) = ids.iter().find(|id| tests.iter().all(|test| test.id() != **id))
+    {
+        return Err(format!("{program} has no test {name}"));
+    }
+    tests.retain(|test| !test.is_ignored);
 
     let pinned = PINNED.ids()?;
-    let mut leftovers = Leftovers::default();
-    for failed in finished {
-        if pinned.contains(&failed.test.id()) {
-            leftovers.for_later.extend(failed.tally.failures);
+    for finished in jobs::side_by_side(tests, AT_ONCE, |test| test.run_with(UPDATE)) {
+        if pinned.contains(&finished.test.id()) {
+            leftovers.for_later.extend(finished.tally.failures);
         } else {
-            leftovers.refused.extend(failed.tally.failures);
+            leftovers.refused.extend(finished.tally.failures);
         }
     }
-    Ok(leftovers)
+    Ok(())
 }
 
 /// Returns the names of the tests that have a golden file.
