@@ -4,8 +4,8 @@
 //! if the script is impossible, if it violates an unexpected property, or if the record differs.
 //! `UPDATE=1 cargo test --test scenarios` rewrites the records, and so does `cargo xtask renew`.
 //!
-//! A script that delivers single messages can become impossible because a correct core sends other
-//! ones. That fails only a test in `tests/pinned.txt`.
+//! A line that names a message can fail because a correct core sends another one. That fails only a
+//! test in `tests/pinned.txt`. Any other `expect` before that line must still hold.
 
 use quorate_specification::{Scenario, replay, summarise};
 use std::path::{Path, PathBuf};
@@ -73,12 +73,15 @@ fn check_heading(text: &str) -> Result<(), String> {
     Err("the explanation has no citation".to_owned())
 }
 
-/// Returns why a script that delivers single messages does not fit the core, if it does not.
+/// The beginnings of the lines that name a message.
+const ABOUT_MESSAGES: [&str; 6] =
+    ["deliver ", "duplicate ", "drop ", "expect message ", "expect no message ", "expect nothing "];
+
+/// Returns the error of a script that stops at such a line.
 fn misfit(text: &str) -> Option<String> {
-    if !text.lines().any(|line| line.starts_with("deliver ")) {
-        return None;
-    }
-    replay(&Scenario::parse(text).ok()?).err().map(|error| error.to_string())
+    let error = replay(&Scenario::parse(text).ok()?).err()?;
+    let line = text.lines().nth(error.line.checked_sub(1)?)?;
+    ABOUT_MESSAGES.iter().any(|start| line.starts_with(start)).then(|| error.to_string())
 }
 
 #[test]
@@ -92,11 +95,11 @@ fn scripts_of_messages_fit_the_core() {
 }
 
 #[test]
-fn only_a_script_of_messages_can_be_a_misfit() {
+fn only_a_line_about_a_message_can_be_a_misfit() {
     let delivery = "election_timeout n1\nsync n1 1\ndeliver n1>n2 RequestVote";
     assert_eq!(misfit(&script(delivery)), None);
     assert!(misfit(&script(&delivery.replace("RequestVote", "TimeoutNow"))).is_some());
-    assert_eq!(misfit(&script("elect n1 {n2}\nexpect n2 leader")), None);
+    assert_eq!(misfit(&script(&format!("{delivery}\nexpect n2 leader"))), None);
     assert_eq!(misfit(&script(&format!("{delivery}\nwipe n1"))), None);
 }
 

@@ -26,7 +26,7 @@
 //! | `#[parameter_of("LogParts")]` | on a public constant: the value of the const parameter with its name |
 //! | `#[splits]` | the function splits the path, although it has no `&mut` parameter |
 //!
-//! On a function, the name of a constant can stand for the text in an attribute.
+//! On a function, the name of a trusted constant can stand for the text in an attribute.
 //!
 //! | built-in | meaning |
 //! |---|---|

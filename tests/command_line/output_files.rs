@@ -91,7 +91,7 @@ fn a_page_replaces_only_a_page_or_an_empty_file() {
     session.write("notes.txt", "notes");
     for command in [
         "explore",
-        "replay figure-8",
+        "replay busy",
         "check single",
         "simulate --steps 10",
         "ci --budget 1s",

@@ -44,7 +44,7 @@ fn properties_from_a_pipe_give_the_verdict_of_their_file() {
         "ci --threads 1",
         "gate --threads 1",
         "simulate --threads 1 --steps 500",
-        "replay figure-8",
+        "replay busy",
         &format!("audit {samples}/tests/samples/recordings"),
         &format!("audit --trace <(cat {samples}/tests/samples/whole.ndjson)"),
     ] {
@@ -89,7 +89,7 @@ fn a_module_in_a_named_pipe_is_read_once() {
     assert_eq!(run_in_bash(&session, prepare).code, Some(0));
     for (command, code) in [
         ("check pair --threads 1 --invariant Spec.cfg --mapping mapping.tla", 1),
-        ("replay figure-8 --invariant Spec.cfg --mapping mapping.tla", 1),
+        ("replay busy --invariant Spec.cfg --mapping mapping.tla", 1),
         ("check pair --invariant Spec.tla", 65),
     ] {
         let writer = "timeout 120 cp text Spec.tla";

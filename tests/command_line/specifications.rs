@@ -48,7 +48,7 @@ fn the_first_line_of_a_verdict_says_whose_protocol_was_checked() {
         ("check small --servers 1 --wipes 1", "VIOLATED"),
         ("check deep --state-limit 1", "INCOMPLETE"),
         ("simulate --steps 9", "SIMULATED"),
-        ("replay figure-8", "HOLDS"),
+        ("replay busy", "HOLDS"),
     ] {
         let said = session.run(&format!("{command} --invariant Base.cfg")).stdout;
         let first = said.lines().find(|line| line.starts_with(verdict)).expect(&said);

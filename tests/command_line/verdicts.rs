@@ -41,7 +41,7 @@ fn unchecked_property_makes_every_command_incomplete() {
     session.write("trace", format!("{trace}\n"));
     let audits = ["audit recordings", "audit --trace trace --html trace.html"];
     for command in
-        ["check small --servers 1", "simulate --steps 9", "replay figure-8"].iter().chain(&audits)
+        ["check small --servers 1", "simulate --steps 9", "replay busy"].iter().chain(&audits)
     {
         let line = format!("{command} --invariant Spec.cfg");
         let run = session.run(&line);

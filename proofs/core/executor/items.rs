@@ -51,7 +51,7 @@ impl Program {
         lowering: &mut Lowering,
     ) -> Lowered<()> {
         lowering.file = file.name;
-        lowering.is_trusted = !file.name.starts_with("harness/checked/");
+        lowering.is_trusted = file.is_trusted();
         for item in &file.syntax.items {
             self.item(item, lowering)?;
         }

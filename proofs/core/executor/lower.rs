@@ -56,6 +56,13 @@ pub(super) struct SourceFile {
     pub syntax: syn::File,
 }
 
+impl SourceFile {
+    /// Returns whether the file may assume something.
+    pub(super) fn is_trusted(&self) -> bool {
+        !self.name.starts_with("harness/checked/")
+    }
+}
+
 /// Translates the items of one file.
 #[derive(Default)]
 pub(super) struct Lowering {
@@ -65,7 +72,7 @@ pub(super) struct Lowering {
     pub is_trusted: bool,
     /// The modules of the core.
     pub modules: Vec<Name>,
-    /// The constants of the harness that are literal texts.
+    /// The constants of trusted files that are literal texts.
     pub texts: BTreeMap<Name, Name>,
     /// The meaning of `Self`.
     pub owner: Name,

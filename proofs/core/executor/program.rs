@@ -145,7 +145,9 @@ impl Program {
             program.declare_file(file, &mut lowering)?;
         }
         lowering.is_core = false;
-        let items = harness.iter().flat_map(|file| &file.syntax.items);
+        // These constants decide which steps exist, so only a trusted file may define them.
+        let trusted = harness.iter().filter(|file| file.is_trusted());
+        let items = trusted.flat_map(|file| &file.syntax.items);
         lowering.texts = items.filter_map(text_constant).collect();
         for file in &harness {
             program.declare_file(file, &mut lowering)?;

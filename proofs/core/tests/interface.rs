@@ -44,3 +44,15 @@ fn a_step_must_run_what_it_proves() {
     outcomes[0].executed.insert("f");
     assert_eq!(check_contracts(program, &outcomes), Ok(()));
 }
+
+#[test]
+fn only_a_trusted_constant_can_name_the_cases_of_a_step() {
+    let steps_with = |file: &str| {
+        let steps = "enum All { a, b } #[step(CASES)] fn case(name: _) {}";
+        let constant = "const CASES: &str = \"All\";";
+        let harness = [("steps.rs".into(), steps.into()), (file.into(), constant.into())];
+        Program::parse(&|_| Ok(String::new()), &harness).map(|program| program.steps.len())
+    };
+    assert_eq!(steps_with("harness/trusted/names.rs"), Ok(2));
+    assert!(steps_with("harness/checked/names.rs").unwrap_err().contains("no enum CASES"));
+}

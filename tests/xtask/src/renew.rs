@@ -19,7 +19,9 @@ pub(crate) const STEPS: [&str; 5] = ["tests", "pinned", "models", "convergence",
 
 /// What a run says if one of these steps has failed.
 pub(crate) const ADVICE: &str = "If you have changed the core, run `cargo xtask renew`. \
-    It renews the stored patches, counts and outputs.";
+    It renews the stored patches, counts and outputs.\n\
+    A test of the checker that still fails, and only scripts the old core, belongs in \
+    tests/pinned.txt.";
 
 /// A kind of derived files.
 struct Part {

@@ -18,6 +18,8 @@ const MODELS_OF_TESTS: &[&[&str]] = &[
     &["elections", "--search", "covering"],
     &["single", "--search", "covering"],
     &["smoke", "--search", "covering"],
+    &["outcomes", "--search", "dfs"],
+    &["reads", "--search", "dfs"],
 ];
 
 /// The options that keep the bounds of a named model. A search with another one has no count.

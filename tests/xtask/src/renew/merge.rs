@@ -95,7 +95,12 @@ impl Scratch {
     pub(super) fn diff(&self, old: &Version, new: &Version) -> Result<String, String> {
         write(&self.0.join("a"), old)?;
         write(&self.0.join("b"), new)?;
-        let output = self.git(&["diff", "--no-index", "--no-prefix", "--no-renames", "a", "b"])?;
+        let options = ["--no-index", "--no-ext-diff", "--no-prefix", "--no-renames"];
+        let output = self.git(&[&["diff"], &options[..], &["a", "b"]].concat())?;
+        // The exit code 1 says that the versions differ.
+        if !matches!(output.status.code(), Some(0 | 1)) {
+            return Err(format!("git diff: {}", String::from_utf8_lossy(&output.stderr)));
+        }
 
         let text = String::from_utf8_lossy(&output.stdout);
         Ok(text.split_inclusive('\n').filter(|line| !line.starts_with("index ")).collect())
@@ -106,6 +111,7 @@ impl Scratch {
         let mut git = Command::new("git");
         git.args(arguments).current_dir(&self.0);
         git.env("GIT_CONFIG_GLOBAL", "/dev/null").env("GIT_CONFIG_NOSYSTEM", "1");
+        git.env_remove("GIT_DIFF_OPTS").env_remove("GIT_CONFIG_COUNT");
         git.env("GIT_CEILING_DIRECTORIES", self.0.parent().unwrap_or(&self.0));
         git.output().map_err(|error| format!("git: {error}"))
     }

@@ -128,6 +128,10 @@ impl Rebaser<'_> {
         if changed_lines(&diff) != changed_lines(&scratch.diff(&base, &theirs)?) {
             return Ok(Rebased::Conflict("the code now contains this edit, or a part of it"));
         }
+        if scratch.patched(&ours, &diff)? != Some(merged) {
+            return Err(format!("git has written a diff that does not give its merge:\n{diff}"));
+        }
+
         let header = stack.patch.split_inclusive('\n').take_while(|line| line.starts_with('#'));
         Ok(Rebased::Text(header.collect::<String>() + &diff))
     }
