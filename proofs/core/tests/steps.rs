@@ -152,7 +152,9 @@ fn check(program: &'static Program, call: &Call<'_>, is_symbolic: bool) {
 }
 
 fn load(more: &[&str]) -> &'static Program {
-    let files = [&["harness/trusted/parts.rs", "tests/harness/parts.rs"], more].concat();
+    let model =
+        ["harness/trusted/private.rs", "harness/trusted/parts.rs", "tests/harness/parts.rs"];
+    let files = [&model, more].concat();
     with_harness(&|file| Ok(source(&format!("../../src/core/{file}"))), &files).unwrap()
 }
 
