@@ -221,19 +221,7 @@ impl Report<'_> {
 
     /// Returns a row for each kind of check that has begun, but has not passed.
     fn unfinished(&self) -> String {
-        let mut out = String::new();
-        let stopped = self.records(|record| match record.outcome.ending {
-            // Such a model has only outgrown its round.
-            Ending::Stopped(StopReason::States(_)) => record.duty == Duty::Promised,
-            Ending::Stopped(_) => true,
-            _ => false,
-        });
-        if !stopped.is_empty() {
-            out.push_str(&line("cut short", &names(&stopped)));
-        }
-        if stopped.iter().any(|record| is_promise_beyond_a_limit(record)) {
-            out.push_str(&line("hint", COUNTER));
-        }
+        let mut out = cut_short(&self.judgement.records);
 
         let vacuous = self.records(|record| matches!(record.outcome.ending, Ending::Vacuous(_)));
         if !vacuous.is_empty() {
@@ -295,6 +283,25 @@ const fn gap_in_words(gap: Gap) -> &'static str {
     }
 }
 
+/// Returns the rows about the checks that a limit or an interrupt has stopped.
+fn cut_short(records: &[Record]) -> String {
+    let stopped = Vec::from_iter(records.iter().filter(|record| match record.outcome.ending {
+        // Such a model has only outgrown its round.
+        Ending::Stopped(StopReason::States(_)) => record.duty == Duty::Promised,
+        Ending::Stopped(_) => true,
+        _ => false,
+    }));
+    if stopped.is_empty() {
+        return String::new();
+    }
+
+    let mut rows = line("cut short", &names(&stopped));
+    if stopped.iter().any(|record| is_promise_beyond_a_limit(record)) {
+        rows.push_str(&line("hint", COUNTER));
+    }
+    rows
+}
+
 fn is_promise_beyond_a_limit(record: &Record) -> bool {
     use StopReason::{Memory, States, Time};
     record.duty == Duty::Promised
@@ -312,5 +319,25 @@ fn names(records: &[&Record]) -> String {
     match records.len().saturating_sub(MAX_NAMES) {
         0 => names,
         others => format!("{names}, and {}", count(others, "other")),
+    }
+}
+
+#[test]
+fn only_a_promised_search_beyond_a_limit_gets_the_hint_about_counters() {
+    use std::time::Duration;
+
+    let mut record = Gate::default().models().remove(0);
+    for (duty, reason, has_hint) in [
+        (Duty::Promised, StopReason::Time(Duration::ZERO), true),
+        (Duty::Promised, StopReason::Memory(1), true),
+        (Duty::Promised, StopReason::States(1), true),
+        (Duty::Promised, StopReason::Interrupted, false),
+        (Duty::Optional, StopReason::Time(Duration::ZERO), false),
+    ] {
+        record.duty = duty;
+        record.outcome.ending = Ending::Stopped(reason);
+        let rows = cut_short(std::slice::from_ref(&record));
+        assert!(rows.starts_with("  cut short "), "{rows}");
+        assert_eq!(rows.contains("statistics belong in events"), has_hint, "{rows}");
     }
 }

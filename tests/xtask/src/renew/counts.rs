@@ -11,8 +11,9 @@ const BUILD: &[&str] =
 /// The result of that build. `cargo quorate` would compile it again after each new count.
 const QUORATE: &str = "target/edit-optimised/quorate";
 
-/// The searches whose counts only tests compare.
+/// The searches whose counts only tests or stateright compare.
 const MODELS_OF_TESTS: &[&[&str]] = &[
+    &["pair", "--plain"],
     &["pair", "--search", "covering"],
     &["small", "--search", "covering"],
     &["elections", "--search", "covering"],
@@ -53,12 +54,17 @@ fn record(arguments: &[&str]) -> Result<(), String> {
     Err(format!("`cargo quorate check {}`: {}", arguments.join(" "), verdict.unwrap_or(&report)))
 }
 
+/// Returns whether a search has a count of its own. Stateright only confirms those of our engines.
 fn has_count(arguments: &[&str]) -> bool {
-    arguments.iter().all(|word| !word.starts_with("--") || SAME_BOUNDS.contains(word))
+    let keeps_bounds = |word: &&str| !word.starts_with("--") || SAME_BOUNDS.contains(word);
+    arguments.iter().all(keeps_bounds) && !arguments.contains(&"stateright")
 }
 
 #[test]
-fn only_a_search_with_other_bounds_has_no_count() {
+fn only_stateright_and_other_bounds_have_no_count() {
     let without = MODELS_OF_CI.iter().filter(|model| !has_count(model));
-    assert_eq!(Vec::from_iter(without.map(|model| model[0])), ["change", "replace"]);
+    assert_eq!(
+        Vec::from_iter(without.map(|model| model[0])),
+        ["pair", "leader-change", "change", "replace"]
+    );
 }
