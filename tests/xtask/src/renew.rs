@@ -4,6 +4,7 @@
 //! an `expect` of a scenario, the bug of a mutation and the stored files of releases stay as they
 //! are. So a check that a bug has failed still fails afterwards.
 
+mod comments;
 mod counts;
 mod merge;
 mod outputs;

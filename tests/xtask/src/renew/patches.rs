@@ -4,8 +4,8 @@
 //! **A rebased patch adds and removes the same lines as before.** Any other outcome is a conflict,
 //! and leaves the patch alone, because it could turn a mutation into another bug, or into none.
 
-use super::Leftovers;
 use super::merge::{self, Scratch, Version};
+use super::{Leftovers, comments};
 use crate::mutants::patch::paths_in;
 use crate::mutants::tree::git_apply_text;
 use crate::workspace_root;
@@ -117,9 +117,11 @@ impl Rebaser<'_> {
         let Some(ours) = scratch.patched(&merge::read(self.root, &files)?, stack.new_base)? else {
             return Ok(Rebased::Conflict("the patch that it builds on has a conflict"));
         };
-        let Some([base, theirs]) = self.earlier_application(stack, &files)? else {
+        let Some([mut base, mut theirs]) = self.earlier_application(stack, &files)? else {
             return Ok(Rebased::Conflict("it fits no commit that this clone has"));
         };
+
+        comments::carry_over(&scratch.diff(&base, &ours)?, &mut base, &mut theirs);
         let Some(merged) = scratch.merged(&base, &ours, &theirs)? else {
             return Ok(Rebased::Conflict("the code has changed in or next to its lines"));
         };

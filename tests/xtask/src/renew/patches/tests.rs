@@ -170,6 +170,22 @@ fn patches_follow_a_second_edit_before_a_commit() {
 }
 
 #[test]
+fn patches_follow_a_reworded_comment_next_to_their_lines() {
+    let repository = Repository::new("comment");
+    repository.edit("e\n", "// old\n");
+    for (file, patch) in [("bug", BUG), ("a_second_bug", SECOND_BUG)] {
+        repository.write(&format!("patches/{file}.patch"), &patch.replace(" e\n", " // old\n"));
+    }
+    repository.commit();
+
+    repository.edit("// old", "code");
+    assert_eq!(repository.renew().len(), 2);
+    repository.edit("code", "// new\n// text");
+    assert_eq!(repository.renew(), [""; 0]);
+    assert_eq!(repository.with_both_bugs(), "a b c DD // new // text f g H i j k ");
+}
+
+#[test]
 fn a_patch_that_would_become_another_one_is_left_alone() {
     let (near, contained) = ("in or next to its lines", "now contains this edit");
     for (code, why) in [
