@@ -53,7 +53,8 @@ fn wrong_recorded_sets_of_servers_fail_the_library() {
     let run = |check: ModelCheck| check.engine(BreadthFirst).run(&mut |_| {}).expect("a verdict");
     let check = || ModelCheck::named(&model);
     let outcome = run(check());
-    assert!(matches!(outcome.report.verdict, Verdict::CountChanged(7_829)), "{outcome:?}");
+    let Verdict::CountChanged(recorded) = outcome.report.verdict else { panic!("{outcome:?}") };
+    assert_eq!(Some(recorded), model.recorded_sets());
     assert_eq!(outcome.changed_sets, Some(4));
     for exempt in [
         check().compare_counts(false),

@@ -165,9 +165,9 @@ mod tests {
         let check = Check::search("", Search { model, bounds, ..Search::named("small") });
         let row = row_of(&check, "Mine == TRUE");
         assert_eq!(row.status.verdict(), "COUNT CHANGED");
-        assert!(
-            row.details.starts_with("7,829 combinations of server states are recorded, not 4\n")
-        );
+        let sets = crate::cli::shell::text::grouped(model.recorded_sets().unwrap());
+        let change = format!("{sets} combinations of server states are recorded, not 4\n");
+        assert!(row.details.starts_with(&change), "{}", row.details);
     }
 
     #[test]

@@ -1,11 +1,12 @@
 use super::WELL_KNOWN;
 use crate::cli::report::end_to_end::Resources;
 use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::text::grouped;
 use crate::cli::verify::check::Run;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::resolved::Resolved;
-use quorate_models::{Bounds, CheckOutcome, Named, StopReason, Stopper, Verdict, find};
+use quorate_models::{Bounds, CheckOutcome, Mode, Named, StopReason, Stopper, Verdict, find};
 use quorate_specification::PROPERTIES;
 use quorate_specification::custom::Properties;
 use std::time::Instant;
@@ -77,8 +78,11 @@ fn vacuous_check_names_the_missing_goal() {
 fn changed_count_names_both_counts() {
     let found = checked("pair", &Named { name: "small", ..*model("pair") });
     assert!(found.text.contains("\n  not seen   two leaders at once"), "{}", found.text);
-    let verdict = "COUNT CHANGED: 3,125 states are recorded, not 2,897";
-    assert_eq!((found.verdict.as_str(), found.next.as_str()), (verdict, "quorate gate"));
+    let [small, pair] = ["small", "pair"].map(|name| model(name).recorded(Mode::Fast).unwrap());
+    let change = format!("{} states are recorded, not {}", grouped(small), grouped(pair));
+    assert_eq!(found.verdict, format!("COUNT CHANGED: {change}"));
+    assert_eq!(found.next, "quorate gate");
+    assert!(found.text.contains("`cargo xtask renew`"), "{}", found.text);
     assert_eq!(found.json["verdict"], "count changed");
 }
 
@@ -87,7 +91,9 @@ fn wrong_recorded_sets_of_servers_fail_the_check() {
     let bounds = Bounds { servers: 1, ..Bounds::LEAST };
     let line = "shipped-small --search dfs";
     let found = checked(line, &Named { bounds, required: &[], ..*model(line) });
-    let verdict = "COUNT CHANGED: 7,829 combinations of server states are recorded, not 4";
+    let sets = grouped(model(line).recorded_sets().unwrap());
+    let verdict =
+        format!("COUNT CHANGED: {sets} combinations of server states are recorded, not 4");
     assert_eq!(found.verdict, verdict);
     assert_eq!(found.json["verdict"], "count changed");
 }
