@@ -87,7 +87,16 @@ fn heartbeats_go_on_beside_a_snapshot() {
     let effects = leader.heartbeat();
     assert!(sends_snapshot(&effects, 3));
     assert_eq!(appends_to(&effects, 3), [(at(3, 1), vec![], 3)]);
-    assert_eq!(appends_to(&leader.read(7), 3), [(at(3, 1), vec![], 3)]);
+
+    // The round of a read arrives with the next heartbeat at the latest.
+    let has_round = |effects: &Effects| {
+        let is_of_a_read =
+            |message| matches!(message, Message::AppendEntries { round, .. } if round.0 > 0);
+        sent_to(effects, 3).into_iter().any(is_of_a_read)
+    };
+    assert!(!has_round(&effects));
+    leader.read(7);
+    assert!(has_round(&leader.heartbeat()));
 }
 
 /// One write replaces the log. Until it is durable, nothing is acknowledged, and a crash leaves the
