@@ -10,13 +10,46 @@
 use quorate_specification::{Scenario, replay, summarise};
 use std::path::{Path, PathBuf};
 
-/// Runs a script. Returns its text with the current record.
-fn run(text: &str) -> Result<String, String> {
+/// The beginnings of the lines that name a message.
+const ABOUT_MESSAGES: [&str; 6] =
+    ["deliver ", "duplicate ", "drop ", "expect message ", "expect no message ", "expect nothing "];
+
+/// The result of a script that does not fail by itself.
+enum Replayed {
+    /// The text of the script with the current record.
+    Recorded(String),
+    /// The error of a script that stops at a line about a message.
+    Misfit(String),
+}
+
+/// Runs a script.
+fn replayed(text: &str) -> Result<Replayed, String> {
     let scenario = Scenario::parse(text).map_err(|error| error.to_string())?;
-    let run = replay(&scenario).map_err(|error| error.to_string())?;
+    let run = match replay(&scenario) {
+        Ok(run) => run,
+        Err(error) if names_a_message(text, error.line) => {
+            return Ok(Replayed::Misfit(error.to_string()));
+        }
+        Err(error) => return Err(error.to_string()),
+    };
+
     let recorded = summarise(text, &run);
     run.as_expected().map_err(|why| format!("{why}\n{recorded}"))?;
-    Ok(recorded)
+    Ok(Replayed::Recorded(recorded))
+}
+
+/// Returns whether the line with this number, from 1, names a message.
+fn names_a_message(text: &str, number: usize) -> bool {
+    let line = number.checked_sub(1).and_then(|index| text.lines().nth(index));
+    line.is_some_and(|line| ABOUT_MESSAGES.iter().any(|start| line.starts_with(start)))
+}
+
+/// Runs a script to its end. Returns its text with the current record.
+fn run(text: &str) -> Result<String, String> {
+    match replayed(text)? {
+        Replayed::Recorded(text) => Ok(text),
+        Replayed::Misfit(why) => Err(why),
+    }
 }
 
 /// Runs a script and compares its record.
@@ -73,15 +106,12 @@ fn check_heading(text: &str) -> Result<(), String> {
     Err("the explanation has no citation".to_owned())
 }
 
-/// The beginnings of the lines that name a message.
-const ABOUT_MESSAGES: [&str; 6] =
-    ["deliver ", "duplicate ", "drop ", "expect message ", "expect no message ", "expect nothing "];
-
-/// Returns the error of a script that stops at such a line.
+/// Returns the error of a script that stops at a line about a message.
 fn misfit(text: &str) -> Option<String> {
-    let error = replay(&Scenario::parse(text).ok()?).err()?;
-    let line = text.lines().nth(error.line.checked_sub(1)?)?;
-    ABOUT_MESSAGES.iter().any(|start| line.starts_with(start)).then(|| error.to_string())
+    match replayed(text) {
+        Ok(Replayed::Misfit(why)) => Some(why),
+        _ => None,
+    }
 }
 
 #[test]
@@ -110,14 +140,13 @@ fn scenario_files_have_a_heading_and_the_current_record() {
     let mut failures = Vec::new();
     for file in files() {
         let text = std::fs::read_to_string(&file).expect("a scenario");
-        let recorded = match update {
-            _ if misfit(&text).is_some() => Ok(()),
-            true => run(&text).map(|now| {
-                if now != text {
-                    std::fs::write(&file, now).expect("a writable file");
-                }
-            }),
-            false => check(&text),
+        let recorded = match replayed(&text) {
+            Ok(Replayed::Misfit(_)) => Ok(()),
+            Ok(Replayed::Recorded(now)) if update && now != text => {
+                std::fs::write(&file, now).map_err(|error| error.to_string())
+            }
+            Ok(Replayed::Recorded(now)) => first_difference(&text, &now).map_or(Ok(()), Err),
+            Err(why) => Err(why),
         };
         if let Err(why) = check_heading(&text).and(recorded) {
             failures.push(format!("{}: {why}", file.display()));

@@ -68,27 +68,27 @@ fn edits_in(executed: &BTreeSet<&str>, program: &Program, core: &Path) -> Vec<St
     let functions = program.core.values().filter(|function| executed.contains(function.name));
     let files: BTreeSet<&str> = functions.map(|function| function.at.file).collect();
 
-    let mut edits = Vec::new();
+    let mut described = Vec::new();
     for file in files {
-        for line in edited_lines(core, file).unwrap_or_default() {
-            if let Some(name) = item_around(program, file, line)
-                && executed.contains(name)
-            {
-                edits.push(format!("{file}:{line} in {name}"));
+        for (line, name) in edited_items(program, core, file) {
+            if executed.contains(name) {
+                described.push(format!("{file}:{line} in {name}"));
             }
         }
     }
-    edits
+    described
 }
 
 /// Returns the functions and constants of the core that have uncommitted edits.
 pub(crate) fn edited_functions(program: &Program, core: &Path) -> BTreeSet<&'static str> {
-    let mut edited = BTreeSet::new();
-    for file in &program.files {
-        let lines = edited_lines(core, file).unwrap_or_default();
-        edited.extend(lines.into_iter().filter_map(|line| item_around(program, file, line)));
-    }
-    edited
+    let edits = program.files.iter().flat_map(|file| edited_items(program, core, file));
+    edits.map(|(_, name)| name).collect()
+}
+
+/// Returns the first line of each uncommitted edit of a file, with its function or constant.
+fn edited_items(program: &Program, core: &Path, file: &str) -> Vec<(usize, &'static str)> {
+    let lines = edited_lines(core, file).unwrap_or_default();
+    lines.into_iter().filter_map(|line| Some((line, item_around(program, file, line)?))).collect()
 }
 
 /// Returns the last function or constant that begins at or before a line.

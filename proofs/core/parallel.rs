@@ -20,7 +20,8 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(
     threads: usize,
     work: &(dyn Fn(&T) -> (R, bool) + Sync),
 ) -> Vec<R> {
-    let (next, results) = (AtomicUsize::new(0), Mutex::new(BTreeMap::new()));
+    let next = AtomicUsize::new(0);
+    let results = Mutex::new(BTreeMap::new());
     let worker = || {
         while let k = next.fetch_add(1, Ordering::Relaxed)
             && let Some(item) = items.get(k)

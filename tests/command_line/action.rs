@@ -139,10 +139,19 @@ fn a_misspelt_or_misplaced_input_fails_the_job() {
     }
 }
 
+/// Returns whether a fork has given a job the line `if: false`.
+fn is_dropped(job: &str) -> bool {
+    let (_, rest) = WORKFLOW.split_once(&format!("\n  {job}:\n")).expect("the job");
+    rest.lines().take_while(|line| !line.is_empty()).any(|line| line == "    if: false")
+}
+
 #[test]
 fn the_job_for_branch_protection_needs_the_success_of_each_job() {
     let (_, job) = WORKFLOW.split_once("\n  test:\n").expect("the job");
-    assert!(job.starts_with("    needs: [gate, tests"), "{job}");
+    let kept =
+        ["gate", "tests", "still-raft", "proof"].into_iter().filter(|name| !is_dropped(name));
+    let needs = format!("    needs: [{}]\n", Vec::from_iter(kept).join(", "));
+    assert!(job.starts_with(&needs), "{job}");
 
     let script = job.lines().find_map(|line| line.strip_prefix("      - run: ")).expect("a step");
     let passes = |results: &str| {

@@ -13,31 +13,39 @@ const REMEDY: &str = "`cargo xtask renew` renews the file after a change of the 
 pub(super) fn compare(name: &str, output: &str) {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/command_line/golden");
     let path = golden.join(format!("{name}.txt"));
-    let file = path.display();
 
     // The harness names a thread after its test. `cargo xtask renew` finds the test by this line.
     let thread = std::thread::current();
     let now = format!("# The output of the test {}\n{output}", thread.name().unwrap_or_default());
-    let expected = fs::read_to_string(&path).unwrap_or_default();
+    let update = std::env::var("UPDATE").unwrap_or_default();
+    if let Err(problem) = compare_or_write(&path, &now, &update) {
+        panic!("{}:{problem}", path.display());
+    }
+}
 
-    match std::env::var("UPDATE").as_deref() {
-        Ok("1") => {}
-        Ok("renew") => {
-            if let Some((_, old, new)) = first_difference(&verdicts(&expected), &verdicts(&now)) {
-                panic!(
-                    "{file}: a verdict has changed from `{old}` to `{new}`; UPDATE=1 accepts it"
-                );
+/// Compares an output with a file, or writes it if the value of `UPDATE` allows that.
+fn compare_or_write(path: &Path, now: &str, update: &str) -> Result<(), String> {
+    let expected = fs::read_to_string(path).unwrap_or_default();
+    match update {
+        "1" => {}
+        "renew" => {
+            if let Some((_, old, new)) = first_difference(&verdicts(&expected), &verdicts(now)) {
+                return Err(format!(
+                    " a verdict has changed from `{old}` to `{new}`; UPDATE=1 accepts it"
+                ));
             }
         }
         _ => {
-            let [expected, now] = [&expected, &now].map(|text| Vec::from_iter(text.lines()));
-            if let Some((line, old, new)) = first_difference(&expected, &now) {
-                panic!("{file}:{line}: golden: {old}\nnow: {new}\n{REMEDY}");
-            }
-            return;
+            let [expected, now] = [&expected, now].map(|text| Vec::from_iter(text.lines()));
+            return match first_difference(&expected, &now) {
+                Some((line, old, new)) => {
+                    Err(format!("{line}: golden: {old}\nnow: {new}\n{REMEDY}"))
+                }
+                None => Ok(()),
+            };
         }
     }
-    fs::write(&path, now).expect("the golden file can be written");
+    fs::write(path, now).map_err(|error| format!(" {error}"))
 }
 
 /// Returns the first position at which two lists differ, from 1, and their items there.
@@ -78,4 +86,24 @@ fn verdicts_are_all_that_a_renewal_must_keep() {
     assert_eq!(verdicts(text), expected);
     assert_eq!(first_difference(&expected, &expected), None);
     assert_eq!(first_difference(&expected, &expected[..5]), Some((6, "LogMatching", "the end")));
+}
+
+#[test]
+fn a_renewal_writes_new_counts_but_no_new_verdict() {
+    let session = super::Session::new("golden_renewal");
+    let path = session.folder.join("golden.txt");
+    let old = "EXHAUSTED\n  states 12\nexit code 0\n";
+    let file_after = |now: &str, update| {
+        fs::write(&path, old).expect("a scratch file");
+        let result = compare_or_write(&path, now, update);
+        (result.is_ok(), fs::read_to_string(&path).expect("a scratch file"))
+    };
+
+    let new_count = old.replace("12", "13");
+    assert_eq!(file_after(&new_count, "renew"), (true, new_count.clone()));
+    assert_eq!(file_after(&new_count, ""), (false, old.to_owned()));
+    for new_verdict in [old.replace("EXHAUSTED", "VACUOUS"), old.replace("code 0", "code 2")] {
+        assert_eq!(file_after(&new_verdict, "renew"), (false, old.to_owned()));
+        assert_eq!(file_after(&new_verdict, "1"), (true, new_verdict));
+    }
 }

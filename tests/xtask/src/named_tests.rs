@@ -9,7 +9,6 @@
 use crate::checker_tests;
 use crate::ignored_tests::{self, Assignment};
 use crate::tally::Tally;
-use crate::test_lists::PINNED;
 use crate::test_processes::{self, Test};
 use crate::test_programs::{self, SecondTier};
 use crate::test_targets::{self, Build, Target};
@@ -95,18 +94,12 @@ fn try_run(filter: &Filter, build: Build, assignments: &[Assignment]) -> Result<
         build.only(&selected)?
     };
 
-    let pinned = PINNED.ids()?;
     let mut tests = Vec::new();
     let mut left_out: BTreeMap<String, usize> = BTreeMap::new();
     for test in test_processes::list(&programs)? {
         if !filter.has_name(&test.name)
             || !filter.has_kind(&test.program.name, &test.program.folder)
         {
-            continue;
-        }
-        // That option is for the job of a pull request.
-        if filter.without_checker && pinned.contains(&test.id()) {
-            *left_out.entry("pinned; run cargo xtask test pinned".to_owned()).or_default() += 1;
             continue;
         }
         match why_left_out(&test, build, &second_tier, assignments) {

@@ -67,6 +67,10 @@ pub(crate) fn run(wanted: &[String]) -> u8 {
             }
             Err(problem) => all.refused.push(format!("{}: {problem}", part.name)),
         }
+        // The later parts would record the behaviour of a core that may be wrong.
+        if !all.refused.is_empty() {
+            break;
+        }
     }
 
     let mut after = contents();
@@ -96,7 +100,10 @@ fn report(changed: &[PathBuf], leftovers: &Leftovers) -> u8 {
 
     let renewed = format!("files renewed: {}", changed.len());
     if !leftovers.refused.is_empty() {
-        println!("FAILED: {renewed}. What is refused may be a bug in your change.");
+        println!(
+            "FAILED: {renewed}. What is refused may be a bug in your change. Mend it, and run \
+             this command again for the remaining files."
+        );
         return 1;
     }
     if !leftovers.for_later.is_empty() {

@@ -35,15 +35,22 @@ impl TestList {
     /// Requires that each listed test is one of these. It may be ignored, as those that need Linux
     /// are on macOS.
     pub(crate) fn must_exist(&self, tests: &[Test<'_>]) -> Result<(), String> {
-        let is_missing = |id: &(&str, &str)| tests.iter().all(|test| test.id() != *id);
-        match self.ids()?.into_iter().find(is_missing) {
-            Some((program, name)) => Err(format!(
-                "{}: {program} has no test {name}; correct or remove the line",
-                self.file
-            )),
-            None => Ok(()),
+        require_all(self.ids()?, tests)
+            .map_err(|problem| format!("{}: {problem}; correct or remove the line", self.file))
+    }
+}
+
+/// Requires that each pair of a program and a name is one of these tests.
+pub(crate) fn require_all<'a>(
+    ids: impl IntoIterator<Item = (&'a str, &'a str)>,
+    tests: &[Test<'_>],
+) -> Result<(), String> {
+    for (program, name) in ids {
+        if tests.iter().all(|test| test.id() != (program, name)) {
+            return Err(format!("{program} has no test {name}"));
         }
     }
+    Ok(())
 }
 
 #[test]

@@ -68,7 +68,8 @@ fn log_parts(name: _) {
     } else if name == PARTS_GET {
         return agrees(body(name, &STORED, at) == parts_get(model, at));
     } else if name == PARTS_RANGE {
-        let (real, expected) = (body(name, &STORED, at, to), parts_range(model, at, to));
+        let real = body(name, &STORED, at, to);
+        let expected = parts_range(model, at, to);
         return agrees(are_equal_lists(slots_of(real), slots_of(expected)));
     }
 

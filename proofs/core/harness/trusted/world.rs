@@ -54,7 +54,8 @@ static mut EFFECTS: _ =
 /// Returns any world. Its lists are numbered like logs and writes, which only helps the solver.
 fn any_world() -> World {
     let (mut state, disk) = (named::<State>("state"), named::<Disk>("disk"));
-    let (entries, first) = (state.log.entries.items.len(), state.log.snapshot.last.index.0 + 1);
+    let entries = state.log.entries.items.len();
+    let first = state.log.snapshot.last.index.0 + 1;
     state.log.entries = Parts { items: numbered(named::<Map<int, Entry>>("log"), first, entries) };
     let writes = named::<Map<int, PendingWrite>>("pending");
     state.pending_writes = numbered(writes, disk.reported, state.pending_writes.len());

@@ -8,7 +8,7 @@
 //! batch. Running the mutation finds both. Only [`RECIPE`] and [`FAULT`] are checked with the whole
 //! command.
 
-use super::patch::{self, Patch};
+use super::patch::{self, Patch, files_of};
 use super::read_with_variants;
 use super::tree::{Tree, copy_build, git_apply};
 use crate::commands::forget_package;
@@ -86,9 +86,9 @@ fn check_all() -> Result<Tally, String> {
 fn packages(root: &Path, patch: &Patch) -> Result<BTreeSet<PathBuf>, String> {
     let text = fs::read_to_string(&patch.path);
     let text = text.map_err(|error| format!("{}: {error}", patch.path.display()))?;
-    let files = text.lines().filter_map(|line| line.strip_prefix("+++ b/")).map(Path::new);
+    let files = files_of(&text);
     let is_package = |folder: &&Path| root.join(folder).join("Cargo.toml").is_file();
-    let changed = files.filter_map(|file| file.ancestors().find(is_package));
+    let changed = files.iter().filter_map(|file| Path::new(file).ancestors().find(is_package));
     let mut packages = BTreeSet::from_iter(changed.map(PathBuf::from));
     if patch.name == RECIPE {
         packages.insert(PathBuf::from(COMMAND));

@@ -25,7 +25,7 @@
 //! by semicolons. All must end without a violation, and the first must reach the goals.
 
 use super::harness;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 const KEYS: [&str; 12] = [
@@ -161,6 +161,19 @@ pub(crate) fn read(path: &Path) -> Result<Patch, String> {
     parse(path, &text).map_err(|problem| format!("{}: {problem}", path.display()))
 }
 
+/// Returns the path of the patch that another one builds on. It needs no other field of a header.
+pub(crate) fn base_of(path: &Path, text: &str) -> Option<PathBuf> {
+    let name = text.lines().find_map(|line| line.strip_prefix("# applies to:"))?;
+    Some(path.with_file_name(format!("{}.patch", name.trim())))
+}
+
+/// Returns the paths of the files that a patch changes.
+pub(crate) fn files_of(text: &str) -> BTreeSet<String> {
+    let paths =
+        text.lines().filter_map(|line| line.strip_prefix("--- a/").or(line.strip_prefix("+++ b/")));
+    paths.map(String::from).collect()
+}
+
 /// Parses the text of a patch.
 pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
     let mut header = read_header(text)?;
@@ -184,7 +197,7 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
     let expected = read_expected(&mut header)?;
     let end_to_end = read_end_to_end(&mut header, &check, &expected)?;
     let seen_in = header.remove("seen in").unwrap_or_default();
-    let base = header.remove("applies to").map(|base| path.with_file_name(base + ".patch"));
+    let base = base_of(path, text);
     let path = path.to_path_buf();
     let only_delays = header.remove("only delays");
     let gate = words(&header.remove("gate").unwrap_or_default());

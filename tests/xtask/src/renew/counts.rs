@@ -26,7 +26,10 @@ const MODELS_OF_TESTS: &[&[&str]] = &[
 /// The options that keep the bounds of a named model. A search with another one has no count.
 const SAME_BOUNDS: [&str; 2] = ["--search", "--plain"];
 
-/// Runs the searches. One that does not pass records nothing.
+/// Ends a search that has no end, as with a counter in the state. Each of them takes seconds.
+const TIME_LIMIT: &str = "--time-limit=5m";
+
+/// Runs the searches, until a required one does not pass. Only a pass records its counts.
 pub(super) fn renew() -> Result<Leftovers, String> {
     let build = Job::of_line("renew", BUILD, &[("CARGO_TARGET_DIR", "target")]);
     if build.run_alone().failed > 0 {
@@ -34,15 +37,17 @@ pub(super) fn renew() -> Result<Leftovers, String> {
     }
 
     let required = MODELS_OF_TESTS.iter().chain(MODELS_OF_CI).filter(|model| has_count(model));
-    Ok(Leftovers {
-        refused: required.filter_map(|model| record(model).err()).collect(),
-        for_later: PINNED_MODELS.iter().filter_map(|model| record(model).err()).collect(),
-    })
+    for model in required {
+        record(model)?;
+    }
+
+    let for_later = PINNED_MODELS.iter().filter_map(|model| record(model).err()).collect();
+    Ok(Leftovers { refused: Vec::new(), for_later })
 }
 
 /// Runs a search and records its counts. The error has its command and its verdict.
 fn record(arguments: &[&str]) -> Result<(), String> {
-    let words = [&[QUORATE, "check"], arguments, &["--update-counts"]].concat();
+    let words = [&[QUORATE, "check"], arguments, &["--update-counts", TIME_LIMIT]].concat();
     let Job { name, command } = Job::of_line("renew", &words, &[]);
     println!("== {name}");
     let (succeeded, report) = capture(&name, command);

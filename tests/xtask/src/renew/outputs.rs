@@ -4,7 +4,7 @@
 
 use super::Leftovers;
 use crate::jobs::{self, AT_ONCE};
-use crate::test_lists::PINNED;
+use crate::test_lists::{PINNED, require_all};
 use crate::test_processes;
 use crate::test_targets::{self, Build, Target};
 use crate::workspace_root;
@@ -33,6 +33,9 @@ pub(super) fn renew() -> Result<Leftovers, String> {
     // The command contains the scenarios, so it is built again after they have changed.
     let mut leftovers = Leftovers::default();
     run(&[SCENARIOS], &mut leftovers)?;
+    if !leftovers.refused.is_empty() {
+        return Ok(leftovers);
+    }
 
     let golden_tests = golden_tests()?;
     let mut readers = Vec::from(READERS);
@@ -49,10 +52,7 @@ fn run(ids: &[(&str, &str)], leftovers: &mut Leftovers) -> Result<(), String> {
 
     let mut tests = test_processes::list(&programs)?;
     tests.retain(|test| ids.contains(&test.id()));
-    if let Some((program, name)) = ids.iter().find(|id| tests.iter().all(|test| test.id() != **id))
-    {
-        return Err(format!("{program} has no test {name}"));
-    }
+    require_all(ids.iter().copied(), &tests)?;
     tests.retain(|test| !test.is_ignored);
 
     let pinned = PINNED.ids()?;

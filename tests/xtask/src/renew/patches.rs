@@ -6,7 +6,7 @@
 
 use super::merge::{self, Scratch, Version};
 use super::{Leftovers, comments};
-use crate::mutants::patch::paths_in;
+use crate::mutants::patch::{base_of, files_of, paths_in};
 use crate::mutants::tree::git_apply_text;
 use crate::workspace_root;
 use std::collections::{BTreeMap, BTreeSet};
@@ -171,20 +171,6 @@ impl Rebaser<'_> {
         let output = query.current_dir(self.root).output().ok()?;
         output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
     }
-}
-
-/// Returns the path of the patch that another one builds on.
-fn base_of(path: &Path, patch: &str) -> Option<PathBuf> {
-    let name = patch.lines().find_map(|line| line.strip_prefix("# applies to:"))?;
-    Some(path.with_file_name(format!("{}.patch", name.trim())))
-}
-
-/// Returns the paths of the files that a patch changes.
-fn files_of(patch: &str) -> BTreeSet<String> {
-    let paths = patch
-        .lines()
-        .filter_map(|line| line.strip_prefix("--- a/").or(line.strip_prefix("+++ b/")));
-    paths.map(String::from).collect()
 }
 
 /// Returns the lines that a diff adds and removes, in alphabetical order.

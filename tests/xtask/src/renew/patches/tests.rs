@@ -187,7 +187,8 @@ fn patches_follow_a_reworded_comment_next_to_their_lines() {
 
 #[test]
 fn a_patch_that_would_become_another_one_is_left_alone() {
-    let (near, contained) = ("in or next to its lines", "now contains this edit");
+    let near = "in or next to its lines";
+    let contained = "now contains this edit";
     for (code, why) in [
         (CODE.replace('d', "other"), near),
         (CODE.replace('e', "other"), near),
