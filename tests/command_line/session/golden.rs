@@ -91,7 +91,7 @@ fn verdicts_are_all_that_a_renewal_must_keep() {
 #[test]
 fn a_renewal_writes_new_counts_but_no_new_verdict() {
     let session = super::Session::new("golden_renewal");
-    let path = session.folder.join("golden.txt");
+    let path = session.directory.join("golden.txt");
     let old = "EXHAUSTED\n  states 12\nexit code 0\n";
     let file_after = |now: &str, update| {
         fs::write(&path, old).expect("a scratch file");
