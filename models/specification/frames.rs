@@ -300,8 +300,20 @@ impl Recorder {
         visit: &mut dyn FnMut(AbridgedFrame) -> Result<(), String>,
     ) -> Result<(), ScenarioError> {
         let (performed, liveness) = all_actions(scenario)?;
+        // Unless the script is a counterexample, the verdict is not about its steps after `calm`.
+        let violation = liveness.violation.as_ref();
+        let is_counterexample =
+            violation.map(|found| found.property) == scenario.expected_violation();
+        let actions_at_verdict = match liveness.actions_before_calm() {
+            Some(actions) if !is_counterexample => actions,
+            _ => performed.len(),
+        };
+
         let mut actions = 0;
         let mut visit = |mut abridged: AbridgedFrame| {
+            if actions == actions_at_verdict {
+                abridged.frame.violated.extend(violation.cloned().map(pair));
+            }
             abridged.marks.extend(liveness.marks_after(actions));
             abridged.frame.did.extend(abridged.marks.iter().map(|(_, meaning)| meaning.clone()));
             actions += 1;
@@ -323,7 +335,6 @@ impl Recorder {
                 .violated
                 .extend(self.checks.check_end(&self.stepper.cluster).err().map(pair));
         }
-        last.frame.violated.extend(liveness.violation.clone().map(pair));
         visit(last)
     }
 

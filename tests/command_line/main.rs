@@ -26,6 +26,7 @@ mod inductive;
 mod invariants;
 mod learners;
 mod liveness;
+mod liveness_runs;
 mod not_seen;
 mod on_disk;
 mod output_files;

@@ -80,15 +80,17 @@ impl Schedules {
         self.worlds[self.nodes[node as usize].world as usize]
     }
 
-    /// Adds all schedules from a world in which any election timer may expire at once. If that root
-    /// is new, it gets the next number.
+    /// Adds all schedules from a world. Any election timer may expire at once, unless the timers
+    /// are new. If that root is new, it gets the next number.
     pub(super) fn add(
         &mut self,
         player: &mut Player<'_>,
         world: World,
+        has_new_timers: bool,
     ) -> Result<(), Interruption> {
         let all = world.active.0;
-        let root = Node { world: self.number(world), ages: [all, 0, 0], short: all };
+        let short = if has_new_timers { 0 } else { all };
+        let root = Node { world: self.number(world), ages: [all, 0, 0], short };
         let (mut node, true) = self.insert(root) else { return Ok(()) };
         let (mut ticks, mut stack) = (0, Vec::new());
         self.path.clear();

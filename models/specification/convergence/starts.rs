@@ -78,6 +78,8 @@ pub struct Starts {
     pub(super) servers: Numbered<Server>,
     packed: Numbered<Packed>,
     pub(super) cluster_size: usize,
+    /// Whether all election timers begin with the calm. Otherwise, their ages are unknown.
+    pub(super) has_new_timers: bool,
 }
 
 impl Starts {

@@ -2,6 +2,7 @@
 
 use super::replay::{Performed, Replay};
 use super::{Scenario, ScenarioError};
+use crate::convergence::CalmLine;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, Cluster};
 use quorate_core::{Parameters, ServerSet};
@@ -60,6 +61,16 @@ pub fn crash_servers(
 }
 
 impl Scenario {
+    /// Returns the calm of a search that continues the `run` of this scenario. After a step beyond
+    /// the line `calm`, the ages of the timers are unknown again.
+    #[doc(hidden)]
+    pub fn calm_at_end(&self, run: &Replay) -> Option<CalmLine> {
+        let mut calm = self.calm()?.clone();
+        let calm_line = *self.marks.first()?;
+        calm.restarts_timers &= run.performed.last().is_none_or(|last| last.line < calm_line);
+        Some(calm)
+    }
+
     /// Checks that the faults of the line `calm` allow each later action in the `run` of this
     /// scenario.
     ///

@@ -72,7 +72,7 @@ pub fn steps_of(script: &str) -> Result<Vec<(String, Vec<String>)>, ScenarioErro
     Ok(steps.collect())
 }
 
-fn is_record(line: &str) -> bool {
+pub(super) fn is_record(line: &str) -> bool {
     line.trim_start().starts_with('|')
 }
 

@@ -4,7 +4,7 @@
 //! continues until that one, and other violations are recorded. They are reported if the expected
 //! violation does not happen.
 
-use super::calm::Liveness;
+use super::calm::{Liveness, Refutation};
 use super::checked_cluster::{CheckedCluster, Observed};
 use super::expectation::Expectation;
 use super::pattern::{Pattern, everything_in_flight};
@@ -49,6 +49,8 @@ pub struct Replay {
     pub end: Cluster,
     /// The cluster at the start. A record repeats the actions from there.
     pub(super) start: Cluster,
+    /// The calm schedule that violates a property, if the run has come to look for one.
+    pub(super) refutation: Option<Refutation>,
 }
 
 impl Replay {
@@ -84,7 +86,8 @@ impl Replay {
 /// Returns the first line whose action is impossible, or whose expectation is not met. Without a
 /// `calm` line, a run that violates nothing refuses its temporal formulas.
 pub fn replay(scenario: &Scenario) -> Result<Replay, ScenarioError> {
-    let Run { checked, performed, violation, other_violations, .. } = run(scenario, true)?;
+    let Run { checked, performed, violation, other_violations, liveness, .. } =
+        run(scenario, true)?;
     let CheckedCluster { stepper, expected, .. } = checked;
     let (start, end) = (CheckedCluster::begin(scenario).stepper.cluster, stepper.cluster);
     let violation = violation.or_else(|| other_violations.first().map(|(_, first)| first.clone()));
@@ -96,7 +99,10 @@ pub fn replay(scenario: &Scenario) -> Result<Replay, ScenarioError> {
             return Err(refuse(format!("{CONVERGENCE}; expected a line `calm` before this one")));
         }
     }
-    Ok(Replay { performed, violation, other_violations, expected, end, start })
+
+    let setup = scenario.setup_at(usize::MAX);
+    let refutation = scenario.marks.first().and_then(|line| liveness.refutation(&setup, *line));
+    Ok(Replay { performed, violation, other_violations, expected, end, start, refutation })
 }
 
 /// Returns the actions of a scenario, and its liveness. The actions continue after a violation, so

@@ -4,7 +4,7 @@
 //! suffices, so that older releases can read as many files as possible.
 
 use super::ScenarioError;
-use crate::convergence::Safeguards;
+use crate::convergence::{CalmLine, Safeguards};
 use core::fmt;
 use quorate_cluster::Setup;
 
@@ -18,15 +18,15 @@ pub(crate) enum Version {
     Calm = 3,
     /// A line `calm` that switches off Pre-Vote or CheckQuorum.
     Safeguards = 4,
-    /// A setting with learners.
-    Learners = 5,
+    /// A setting with learners, and a line `calm` that restarts the election timers.
+    LearnersAndTimers = 5,
 }
 
 impl Version {
     /// Returns the version that a line names.
     pub(super) fn of_line(line: &str) -> Option<Version> {
-        use Version::{Actions, Calm, Learners, Properties, Safeguards};
-        let all = [Actions, Properties, Calm, Safeguards, Learners];
+        use Version::{Actions, Calm, LearnersAndTimers, Properties, Safeguards};
+        let all = [Actions, Properties, Calm, Safeguards, LearnersAndTimers];
         all.into_iter().find(|version| version.to_string() == line)
     }
 
@@ -49,11 +49,12 @@ impl Version {
         Ok(())
     }
 
-    /// Returns the earliest version for a scenario, given the rules of its line `calm`.
-    pub(crate) fn needed(setup: &Setup, has_properties: bool, calm: Option<Safeguards>) -> Version {
+    /// Returns the earliest version for a scenario, given its line `calm`.
+    pub(crate) fn needed(setup: &Setup, has_properties: bool, calm: Option<&CalmLine>) -> Version {
         match calm {
-            _ if setup.learners > 0 => Version::Learners,
-            Some(safeguards) if safeguards != Safeguards::default() => Version::Safeguards,
+            _ if setup.learners > 0 => Version::LearnersAndTimers,
+            Some(calm) if calm.restarts_timers => Version::LearnersAndTimers,
+            Some(calm) if calm.safeguards != Safeguards::default() => Version::Safeguards,
             Some(_) => Version::Calm,
             None if has_properties => Version::Properties,
             None => Version::Actions,

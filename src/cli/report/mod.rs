@@ -14,5 +14,6 @@ pub(crate) mod outputs;
 pub(crate) mod page;
 pub(crate) mod properties;
 pub(crate) mod results;
+pub(crate) mod schedule;
 pub(crate) mod search;
 pub(crate) mod stale_read;

@@ -158,7 +158,7 @@ impl VerifyCommand {
             #[cfg(feature = "servers")]
             VerifyCommand::SimulateServers(arguments) => simulate_servers::run(&arguments, line),
             VerifyCommand::List(arguments) => list::run(&arguments),
-            VerifyCommand::Replay(arguments) => replay::run(&arguments),
+            VerifyCommand::Replay(arguments) => replay::run(&arguments, line),
             VerifyCommand::Gate(arguments) => gate::run(&arguments, line),
             VerifyCommand::Ci(arguments) => ci::run(&arguments),
             VerifyCommand::Audit(arguments) => audit::run(&arguments),

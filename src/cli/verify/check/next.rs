@@ -95,10 +95,13 @@ impl Finished<'_> {
         command
     }
 
-    /// Returns the same command with room for a second leader, if the bounds have kept the user's
-    /// own properties from meeting one.
+    /// Returns the same command with room for a second leader, if the bounds have kept liveness or
+    /// the user's own properties from meeting one.
     fn with_second_leader(&self) -> Option<CommandLine> {
-        if self.custom.is_empty() || has_seen_second_leader(&self.outcome.report) {
+        // Most deadlocks follow a second election, which a leadership transfer does not replace.
+        let needs_one = self.outcome.calm.is_some()
+            || !(self.custom.is_empty() || has_seen_second_leader(&self.outcome.report));
+        if !needs_one {
             return None;
         }
 
@@ -106,12 +109,16 @@ impl Finished<'_> {
         // fits between the no-ops.
         const LEADERS: u64 = 2;
         let bounds = self.checked_bounds();
-        let raised = Bounds {
+        let mut raised = Bounds {
             elections: bounds.elections.max(LEADERS),
             max_term: bounds.max_term.max(LEADERS),
             max_log: bounds.max_log.max(LEADERS + bounds.commands.min(1)),
             ..bounds
         };
+        // A single voter leads until it crashes.
+        if bounds.setup().voters == 1 {
+            raised.crashes = bounds.crashes.max(1);
+        }
         self.with_bounds(&raised)
     }
 
@@ -122,6 +129,12 @@ impl Finished<'_> {
         if self.arguments.changes().is_empty() || bounds.crashes == ANY {
             return None;
         }
+        // A calm begins with the states of the servers alone. The first crash adds such states, but
+        // later ones soon add none, and one search cannot tell when.
+        if self.outcome.calm.is_some() && bounds.crashes > 0 {
+            return None;
+        }
+
         let crashes = (bounds.crashes + 1).to_string();
         let mut raised = bounds;
         BOUNDS.iter().find(|bound| bound.flag == "crashes")?.parse(&mut raised, &crashes).ok()?;

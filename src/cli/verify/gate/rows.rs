@@ -4,9 +4,8 @@ use super::commands::{self, Formulas};
 use crate::cli::report::minimise::{found_in_words, readable_diagram};
 use crate::cli::report::results::row::{Row, Status};
 use crate::cli::report::search::{changed_count, line, meaning_of_changed_count, next};
-use crate::cli::report::{diagram, invariants};
+use crate::cli::report::{diagram, invariants, schedule};
 use crate::cli::shell::invocation::{QUORATE, gate};
-use crate::cli::verify::check::liveness;
 use crate::cli::verify::inductive::render::trace;
 use quorate_gate::checks::{Check, Discovery};
 use quorate_gate::{Absence, Ending, Finding, Outcome};
@@ -80,8 +79,7 @@ fn violated(check: &Check, finding: &Finding, formulas: &Formulas, reporter: Rep
     let diagram = match (reporter, discovery) {
         (Reporter::Gate { is_verbose }, Discovery::Search(found)) => {
             let diagram = diagram::of_counterexample(found, false);
-            let is_whole = is_verbose || liveness::shape(found).is_none();
-            Some(if is_whole { diagram } else { liveness::abridged(diagram) })
+            Some(if is_verbose { diagram } else { schedule::abridged(diagram) })
         }
         (Reporter::Gate { .. }, Discovery::Episode(_, minimal)) => {
             Some(readable_diagram(minimal, script).unwrap_or_default())
@@ -97,7 +95,8 @@ fn violated(check: &Check, finding: &Finding, formulas: &Formulas, reporter: Rep
         details.extend(setting.map(|setting| line("setting", setting)));
     }
     if let (Some(_), Discovery::Search(found)) = (&diagram, discovery) {
-        details.extend(liveness::shape(found).map(|shape| line("run", &shape)));
+        let shape = schedule::shape(&found.script, found.steps.len());
+        details.extend(shape.map(|shape| line("run", &shape)));
     }
     if let Discovery::Episode(failure, minimal) = discovery {
         details.push_str(&line("found", &found_in_words(failure, minimal)));

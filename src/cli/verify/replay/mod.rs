@@ -1,22 +1,31 @@
 //! `quorate replay`: runs a scenario on the core with all checks enabled.
 
 mod scenario_1;
+mod shown;
 
 use crate::cli::input::invariant_files::Invariants;
 use crate::cli::input::stories::read;
 use crate::cli::report::conclusion::Conclusion;
-use crate::cli::report::diagram::diagram;
 use crate::cli::report::export::Export;
-use crate::cli::report::search::line;
+use crate::cli::report::search::{line, next};
 use crate::cli::report::{invariants, page};
+use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::files::Files;
-use crate::cli::shell::terminal::{Colour, coloured, print, print_unwrapped};
-use crate::cli::shell::text::count;
+use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::output_file::{COUNTEREXAMPLE, write};
+use crate::cli::shell::terminal::{Colour, coloured, print};
+use crate::cli::shell::text::{count, shell_word};
+use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::Properties;
 use quorate_specification::{Replay, Scenario, abridged_record, first_difference, record, replay};
+use shown::{Played, Shown};
 use std::fmt::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+/// What a violation of liveness may rest on, although the scenario does not say so.
+const OLD_TIMERS: &str = "any election timer may expire at once when the calm begins; to restart \
+    them there, write `calm timers=new` and `scenario version=5`";
 
 /// Run a scenario, a saved counterexample or a built-in story step by step
 #[derive(clap::Args)]
@@ -34,6 +43,9 @@ pub(crate) struct ReplayArguments {
     /// Print every effect of each line instead of a diagram
     #[arg(long, short)]
     verbose: bool,
+    /// Save the scenario, with the schedule behind a violation of liveness
+    #[arg(long, value_name = "FILE")]
+    save: Option<PathBuf>,
     /// Save the run as an HTML page
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -48,45 +60,98 @@ impl ReplayArguments {
             .files()
             .reads([self.file.clone()])
             .reads(self.invariants.files())
+            .writes("--save", self.save.as_deref())
             .writes("--html", self.html.as_deref())
     }
 }
 
-pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
-    let (file, html) = (&arguments.file, arguments.html.as_deref());
+pub(crate) fn run(arguments: &ReplayArguments, command: &CommandLine) -> Result<Exit, Failure> {
+    let file = &arguments.file;
     arguments.export.check()?;
     let text = arguments.invariants.put_into(read(file, "replay")?)?;
     let fail = |error| Failure::new(Exit::BadData, format_args!("{}: {error}", file.display()));
     let scenario = Scenario::parse(&text).map_err(fail)?;
     let run = replay(&scenario).map_err(fail)?;
+
     let custom = &mut scenario.properties().clone();
     custom.note_refinement();
-    let option = arguments.invariants.option();
-    let next = page::explore_command(file) + &option;
     // The record in the file is of a run with its own properties, and ends at their violation.
-    let is_own_run = option.is_empty();
+    let is_own_run = arguments.invariants.option().is_empty();
     for found in run.unexpected().filter(|_| !is_own_run).chain(&run.violation) {
-        invariants::must_be_verdict(found.property, &found.why, &next)?;
+        invariants::must_be_verdict(found.property, &found.why, explore_command(arguments))?;
     }
-    let difference = if is_own_run { difference(&text, &run) } else { String::new() };
-    match arguments.verbose {
-        // The record is in the notation of scenarios, which has one item on each line.
-        true => print_unwrapped(&abridged_record(&text, &run))?,
-        false => print(&(diagram(&text).map_err(fail)? + "\n"))?,
-    }
-    let passed = if is_own_run { String::new() } else { passed(&run, custom, &text) };
+
+    let remarks = if is_own_run { difference(&text, &run) } else { passed(&run, custom, &text) };
+    let shown = Shown::of(Played { text, run }).map_err(fail)?;
+    let Played { text, run } = &shown.own;
+    shown.print(arguments.verbose)?;
+
+    let mut out = remarks + &report(run, custom, text);
+    out.extend(shown.shape.iter().map(|shape| line("run", shape)));
     let assumed = scenario.calm().and_then(|calm| calm.safeguards.assumptions());
-    let assumed = assumed.map(|text| line("calm", &text)).unwrap_or_default();
-    print(&(difference + &passed + &report(&run, custom, &text) + &assumed))?;
-    page::save(html, &file.display().to_string(), &text)?;
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    out.extend(assumed.map(|text| line("calm", &text)));
+    if shown.shape.is_some() && scenario.calm().is_some_and(|calm| !calm.restarts_timers) {
+        out += &line("timers", OLD_TIMERS);
+    }
+    print(&out)?;
+
     let selected = if is_own_run { Vec::new() } else { custom.names().collect() };
-    arguments.export.scenario(&name, &text, &run, &selected)?;
+    save(arguments, shown.decisive(), &selected)?;
     if run.violation.is_none() {
         return Ok(Conclusion::of_finished(custom).exit());
     }
-    print(&format!("  next       {next}\n"))?;
+
+    let mut commands = Vec::from_iter(escape_command(file, &scenario, run));
+    commands.extend(viewing_commands(arguments, command, &shown));
+    print(&next(&commands))?;
     Ok(Exit::Violated)
+}
+
+/// Writes a run to the files that the options name. A diagram marks the `selected` properties.
+fn save(arguments: &ReplayArguments, played: &Played, selected: &[&str]) -> Result<(), Failure> {
+    let Played { text, run } = played;
+    let file = &arguments.file;
+    if let Some(copy) = &arguments.save {
+        write(copy, text)?;
+    }
+    page::save(arguments.html.as_deref(), &file.display().to_string(), text)?;
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    arguments.export.scenario(&name, text, run, selected)
+}
+
+/// Returns the command that asks whether some calm schedule commits again, after a violation of
+/// Convergence in a scenario that `show` can continue.
+fn escape_command(file: &Path, scenario: &Scenario, run: &Replay) -> Option<String> {
+    let can_continue = run.unsafe_violation().is_none() && scenario.must_keep_faults(run).is_ok();
+    if run.violation.as_ref()?.property != CONVERGENCE || !can_continue {
+        return None;
+    }
+
+    let committed = run.end.history.commit_index();
+    let until = shell_word(&format!(r"\E i \in Server : commitIndex[i] > {committed}"));
+    let file = shell_word(&file.display().to_string());
+    Some(format!("{QUORATE} show --from {file} --until {until}"))
+}
+
+/// Returns the commands that open the run behind the verdict in a browser.
+fn viewing_commands(
+    arguments: &ReplayArguments,
+    command: &CommandLine,
+    shown: &Shown,
+) -> Vec<String> {
+    match (&shown.found, &arguments.save) {
+        (None, _) => vec![explore_command(arguments)],
+        (Some(_), Some(saved)) => vec![page::explore_command(saved)],
+        (Some(_), None) => {
+            let save = command.with("--save", COUNTEREXAMPLE).to_string();
+            vec![save, page::explore_command(Path::new(COUNTEREXAMPLE))]
+        }
+    }
+}
+
+/// Returns the command that opens the file with the same properties.
+fn explore_command(arguments: &ReplayArguments) -> String {
+    page::explore_command(&arguments.file) + &arguments.invariants.option()
 }
 
 /// The length in bytes below which a line cannot hold a log that a record abridges.

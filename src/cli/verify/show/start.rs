@@ -11,7 +11,9 @@ use quorate_models::Bounds;
 use quorate_specification::convergence::CalmLine;
 use quorate_specification::custom::Properties;
 use quorate_specification::rules::{configuration_at, has_majority};
-use quorate_specification::{CheckedCluster, Scenario, continued, crash_servers, replay};
+use quorate_specification::{
+    CheckedCluster, Replay, Scenario, continued, crash_servers, replay, without_expected_violation,
+};
 use std::path::Path;
 
 /// The end of a scenario.
@@ -40,9 +42,9 @@ impl Start {
 
         let refuse = |why: String| Failure::new(Exit::BadData, format!("{name}: {why}"));
         let scenario = Scenario::parse(&text).map_err(|error| refuse(error.to_string()))?;
-        let cluster = end_of(&scenario, &name).map_err(refuse)?;
+        let run = run_of(&scenario, &name).map_err(refuse)?;
         let setup = scenario.setup_at(usize::MAX);
-        let calm = scenario.calm().cloned();
+        let calm = scenario.calm_at_end(&run);
 
         if let Some((_, why)) = scenario.with_properties(formulas).properties().unchecked().first()
         {
@@ -50,7 +52,8 @@ impl Start {
             let message = format!("INCOMPLETE: --until: {why}; {remedy}");
             return Err(Failure::new(Exit::Incomplete, message));
         }
-        let mut start = Start { name, text, setup, cluster, calm };
+        let text = without_expected_violation(&text);
+        let mut start = Start { name, text, setup, cluster: run.end, calm };
         start.stop_servers_that_are_down();
         Ok(start)
     }
@@ -104,10 +107,11 @@ impl Start {
     }
 }
 
-/// Returns the last state of a scenario, or the reason why no action can follow it.
-fn end_of(scenario: &Scenario, name: &str) -> Result<Cluster, String> {
+/// Returns the run of a scenario, or the reason why no action can follow it. A lack of
+/// progress is no such reason: the question may be whether some schedule ends it.
+fn run_of(scenario: &Scenario, name: &str) -> Result<Replay, String> {
     let run = replay(scenario).map_err(|error| error.to_string())?;
-    if let Some(violation) = &run.violation {
+    if let Some(violation) = run.unsafe_violation() {
         if scenario.properties().contains(violation.property) {
             let version = &scenario.clone().with_properties(Default::default()).heading()[0];
             return Err(format!(
@@ -117,18 +121,21 @@ fn end_of(scenario: &Scenario, name: &str) -> Result<Cluster, String> {
             ));
         }
         return Err(format!(
-            "the scenario violates {}; expected one that holds; try {QUORATE} replay {}",
+            "the scenario violates {}; expected one that is safe; try {QUORATE} replay {}",
             violation.property,
             shell_word(name)
         ));
     }
-    if let Some(property) = &run.expected {
+    // A counterexample to liveness expects its violation, and can go on.
+    if let Some(property) = &run.expected
+        && run.as_expected().is_err()
+    {
         return Err(format!("no action can follow `expect violated {property}`; delete that line"));
     }
 
     scenario.must_keep_faults(&run).map_err(|error| error.to_string())?;
     must_have_had_elections(CheckedCluster::begin(scenario).cluster())?;
-    Ok(run.end)
+    Ok(run)
 }
 
 /// Fails if a log has an entry of a term that no majority has reached, so that nobody has won it.
