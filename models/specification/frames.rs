@@ -213,6 +213,9 @@ pub struct AbridgedFrame {
     pub committed: u64,
     /// The lines `calm`, `loop` and `repeat` after the action, each with its meaning.
     pub marks: Vec<(String, String)>,
+    /// The violated property, if it is violated by some schedule after this frame's `calm`, and not
+    /// by the action.
+    pub violated_after_calm: Option<&'static str>,
 }
 
 /// Runs a scenario. Returns a frame for the start and one for each action.
@@ -304,15 +307,15 @@ impl Recorder {
         let violation = liveness.violation.as_ref();
         let is_counterexample =
             violation.map(|found| found.property) == scenario.expected_violation();
-        let actions_at_verdict = match liveness.actions_before_calm() {
-            Some(actions) if !is_counterexample => actions,
-            _ => performed.len(),
-        };
+        let blamed_calm = liveness.actions_before_calm().filter(|_| !is_counterexample);
+        let actions_at_verdict = blamed_calm.unwrap_or(performed.len());
 
         let mut actions = 0;
         let mut visit = |mut abridged: AbridgedFrame| {
             if actions == actions_at_verdict {
                 abridged.frame.violated.extend(violation.cloned().map(pair));
+                abridged.violated_after_calm =
+                    blamed_calm.and(violation).map(|found| found.property);
             }
             abridged.marks.extend(liveness.marks_after(actions));
             abridged.frame.did.extend(abridged.marks.iter().map(|(_, meaning)| meaning.clone()));
@@ -442,7 +445,7 @@ impl Recorder {
         };
         let omitted = cluster.servers.iter().map(|server| self.last_omitted(server).0).collect();
         let committed = cluster.history.commit_index().0;
-        AbridgedFrame { frame, omitted, committed, marks: Vec::new() }
+        AbridgedFrame { frame, omitted, committed, marks: Vec::new(), violated_after_calm: None }
     }
 }
 

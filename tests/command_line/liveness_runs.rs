@@ -21,9 +21,10 @@ fn with(scenario: &str, more: &str) -> String {
 /// Runs the command of the row `next` that asks whether some schedule commits again.
 fn ask(session: &mut Session, replayed: &Run) -> Run {
     let report = &replayed.stdout;
-    let (_, command) = report.split_once("  next       quorate ").expect(report);
+    let (_, command) = report.split_once(" quorate show ").expect(report);
     let [words, until, ..] = Vec::from_iter(command.split('\''))[..] else { panic!("{report}") };
-    session.run_with(&Vec::from_iter(words.split_whitespace().chain([until])))
+    let words = ["show"].into_iter().chain(words.split_whitespace());
+    session.run_with(&Vec::from_iter(words.chain([until])))
 }
 
 /// Returns the cell of that table for a scenario with further fields in its line `calm`.
@@ -139,6 +140,16 @@ fn other_steps_after_the_calm_neither_hide_the_schedule_nor_get_its_blame() {
         assert!(own.contains("read r1") && !found.contains("read r1"), "{report}");
         assert!(found.contains("== repeat"), "{report}");
         assert_eq!(own.contains("read r1; violates"), !expectation.is_empty(), "{report}");
+
+        // The question is about the state at `calm`, like the verdict.
+        let saving = session.run("replay own.txt --save run.txt --mermaid run.mmd");
+        assert_eq!(ask(&mut session, &saving).code, Some(1), "{}", saving.stdout);
+        assert!(session.read("run.mmd").contains("read r1"));
+        assert!(session.read("run.txt").contains("\nrepeat\n"));
+
+        let verbose = session.run("replay own.txt -v").stdout;
+        session.write("record.txt", verbose.split_once("\nVIOLATED").unwrap().0);
+        assert_eq!(session.run("replay record.txt").code, Some(1), "{verbose}");
     }
 }
 
@@ -148,7 +159,9 @@ fn show_continues_a_counterexample_to_liveness_but_no_unsafe_start() {
     let check = "check small --commands 0 --crashes 0 --sync at-once --leader-timeouts no";
     assert_eq!(session.run(&format!("{check} --convergence one-way --save run.txt")).code, Some(1));
     let replayed = session.run("replay run.txt");
+    assert!(!replayed.stdout.contains("another schedule"), "{}", replayed.stdout);
     let answer = ask(&mut session, &replayed);
+    assert!(!answer.stdout.contains("; violates"), "{}", answer.stdout);
     assert_eq!(answer.code, Some(0), "{}{}", answer.stdout, answer.stderr);
     assert!(answer.stdout.contains("Convergence in another schedule"), "{}", answer.stdout);
     assert_eq!(session.run("replay until.txt").code, Some(1), "the saved run is a scenario");
@@ -181,7 +194,8 @@ fn only_new_timers_wait_for_the_first_heartbeat() {
     let later = with(&deadlock, "\nheartbeat_timeout n4\nsettle {n2,n4}\ndrop all n4>n5");
     for (scenario, code) in [(deadlock, 1), (later, 0)] {
         session.write("stranded.txt", scenario);
-        let replayed = session.run("replay stranded.txt");
-        assert_eq!(ask(&mut session, &replayed).code, Some(code));
+        let until = r"\E i \in Server : commitIndex[i] > 1";
+        let answer = session.run_with(&["show", "--from", "stranded.txt", "--until", until]);
+        assert_eq!(answer.code, Some(code));
     }
 }

@@ -6,41 +6,46 @@
 use super::calm::Refutation;
 use super::record::is_record;
 use super::replay::Replay;
-use super::{END, script_of, unquoted};
+use super::{END, unquoted};
 use crate::assertions::ASSERTIONS;
 use crate::custom::EVALUATION;
 use crate::transition::Violation;
-use quorate_cluster::Action;
-
-/// The beginning of the line with which a scenario expects a violation.
-const EXPECT_VIOLATED: &str = "expect violated ";
+use quorate_core::Index;
 
 impl Replay {
     /// Returns the text of the scenario with the schedule behind its verdict in place of the lines
     /// after `calm`. Returns nothing unless that verdict comes from a calm schedule.
-    ///
-    /// A saved counterexample keeps its loop, although the search may have found another one first.
     #[doc(hidden)]
     pub fn with_schedule(&self, text: &str) -> Option<String> {
-        let Refutation { violation, calm_line, schedule } = self.refutation.as_ref()?;
-        if self.violation.as_ref() != Some(violation) {
-            return None;
-        }
-        if self.as_expected().is_ok() && is_saved_loop(text.lines().skip(*calm_line)) {
-            return Some(text.to_owned());
-        }
+        let Refutation { violation, calm_line, schedule, .. } = self.refutation_of_verdict()?;
+        let expectation = format!("expect violated {}", violation.property);
+        Some(replaced_after(text, *calm_line, &[&schedule[..], &[expectation]].concat()))
+    }
 
-        let mut lines = Vec::new();
-        for (number, line) in (1..).zip(text.lines()) {
-            // A scenario may carry its properties in any lines.
-            if (number <= *calm_line && !is_record(line)) || unquoted(line).is_some() {
-                lines.push(line.to_owned());
-            }
-        }
-        lines.extend_from_slice(schedule);
-        lines.push(format!("{EXPECT_VIOLATED}{}", violation.property));
-        lines.push(END.to_owned());
-        Some(lines.join("\n") + "\n")
+    /// Returns the text of a counterexample to liveness without the lines after `calm`. Returns
+    /// nothing unless the scenario expects that violation.
+    #[doc(hidden)]
+    pub fn without_schedule(&self, text: &str) -> Option<String> {
+        self.as_expected().ok()?;
+        Some(replaced_after(text, self.refutation_of_verdict()?.calm_line, &[]))
+    }
+
+    /// Returns whether the verdict comes from a calm schedule, and the run has steps after `calm`.
+    #[doc(hidden)]
+    pub fn has_steps_after_calm(&self) -> bool {
+        let ends = self.refutation_of_verdict().zip(self.performed.last());
+        ends.is_some_and(|(refutation, last)| last.line > refutation.calm_line)
+    }
+
+    /// Returns the last committed index at `calm`, if the verdict comes from a calm schedule.
+    #[doc(hidden)]
+    pub fn committed_at_calm(&self) -> Option<Index> {
+        Some(self.refutation_of_verdict()?.committed)
+    }
+
+    fn refutation_of_verdict(&self) -> Option<&Refutation> {
+        let refutation = self.refutation.as_ref()?;
+        (self.violation.as_ref() == Some(&refutation.violation)).then_some(refutation)
     }
 
     /// Returns the first violation that is more than a lack of progress.
@@ -54,16 +59,17 @@ impl Replay {
     }
 }
 
-/// Returns whether the lines after `calm` have a loop, and name each action, as a search writes them.
-fn is_saved_loop<'a>(lines: impl Iterator<Item = &'a str>) -> bool {
-    let others = lines.filter(|line| line.parse::<Action>().is_err()).map(script_of);
-    let others = Vec::from_iter(others.filter(|script| !script.is_empty()));
-    // The last two lines are `expect violated` and `end`.
-    matches!(&others[..], [begins, ends, _, _] if begins == "loop" && ends == "repeat")
-}
-
-/// Returns the text of a scenario without its line `expect violated`, so that actions can follow.
-pub fn without_expected_violation(text: &str) -> String {
-    let kept = text.lines().filter(|line| !script_of(line).starts_with(EXPECT_VIOLATED));
-    kept.flat_map(|line| [line, "\n"]).collect()
+/// Returns a scenario without records, and with other lines between the one with this number and
+/// `end`.
+fn replaced_after(text: &str, last_kept: usize, added: &[String]) -> String {
+    let mut lines = Vec::new();
+    for (number, line) in (1..).zip(text.lines()) {
+        // A scenario may carry its properties in any lines.
+        if (number <= last_kept && !is_record(line)) || unquoted(line).is_some() {
+            lines.push(line);
+        }
+    }
+    lines.extend(added.iter().map(String::as_str));
+    lines.push(END);
+    lines.join("\n") + "\n"
 }

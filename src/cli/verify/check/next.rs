@@ -98,7 +98,7 @@ impl Finished<'_> {
     /// Returns the same command with room for a second leader, if the bounds have kept liveness or
     /// the user's own properties from meeting one.
     fn with_second_leader(&self) -> Option<CommandLine> {
-        // Most deadlocks follow a second election, which a leadership transfer does not replace.
+        // Some deadlocks follow a second election, which a leadership transfer does not replace.
         let needs_one = self.outcome.calm.is_some()
             || !(self.custom.is_empty() || has_seen_second_leader(&self.outcome.report));
         if !needs_one {

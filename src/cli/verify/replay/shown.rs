@@ -1,8 +1,8 @@
 //! Chooses and draws the runs of a replay.
 //!
-//! **The last run that is drawn, and each export, is the one behind the verdict.** For liveness,
-//! that is a schedule which the search has found. If the file has other steps after `calm`, they
-//! are drawn first.
+//! **The diagram ends with the run behind the verdict.** For liveness, that is a schedule which the
+//! search has found. It continues the run of the file, unless that has other steps after `calm`.
+//! Those keep their own diagram, and their place in the record and in the exports.
 
 use crate::cli::report::diagram::diagram;
 use crate::cli::report::schedule;
@@ -23,51 +23,61 @@ pub(super) struct Played {
 pub(super) struct Shown {
     /// The run of the file.
     pub(super) own: Played,
-    /// The run behind a verdict on liveness, unless the file has it.
+    /// The run behind a verdict on liveness.
     pub(super) found: Option<Played>,
-    /// The text of the row `run`, for such a verdict.
-    pub(super) shape: Option<String>,
 }
 
 impl Shown {
     pub(super) fn of(own: Played) -> Result<Shown, ScenarioError> {
         let Some(text) = own.run.with_schedule(&own.text) else {
-            return Ok(Shown { own, found: None, shape: None });
+            return Ok(Shown { own, found: None });
         };
         let run = replay(&Scenario::parse(&text)?)?;
-        let shape = schedule::shape(&text, run.performed.len());
-
-        let is_in_file = own.run.expected == run.expected
-            && own.run.performed.len() == run.performed.len()
-            && begins_with(&run, &own.run);
-        Ok(Shown { own, found: (!is_in_file).then_some(Played { text, run }), shape })
+        Ok(Shown { own, found: Some(Played { text, run }) })
     }
 
-    /// Returns the run behind the verdict.
-    pub(super) fn decisive(&self) -> &Played {
-        self.found.as_ref().unwrap_or(&self.own)
+    /// Returns the run of the file, continued by the schedule if that is possible.
+    pub(super) fn continued(&self) -> &Played {
+        match &self.found {
+            Some(found) if begins_with(&found.run, &self.own.run) => found,
+            _ => &self.own,
+        }
     }
 
-    /// Prints the runs as diagrams, or with every effect.
-    pub(super) fn print(&self, is_verbose: bool) -> Result<(), Failure> {
-        let decisive = self.decisive();
-        if !begins_with(&decisive.run, &self.own.run) {
-            self.own.print(is_verbose, |diagram| diagram)?;
+    /// Returns whether the file has the whole run behind the verdict.
+    pub(super) fn is_in_file(&self) -> bool {
+        self.found.as_ref().is_none_or(|found| begins_with(&self.own.run, &found.run))
+    }
+
+    /// Prints every effect. The record is in the notation of scenarios, with one item on each line.
+    pub(super) fn print_record(&self) -> Result<(), Failure> {
+        let Played { text, run } = if self.is_in_file() { &self.own } else { self.continued() };
+        print_unwrapped(&abridged_record(text, run))
+    }
+
+    /// Prints the diagrams.
+    pub(super) fn print_diagrams(&self) -> Result<(), Failure> {
+        let Some(found) = &self.found else { return self.own.print_diagram() };
+        if !begins_with(&found.run, &self.own.run) {
+            self.own.print_diagram()?;
             print(OTHER_SCHEDULE)?;
         }
-        let cut = if self.shape.is_some() { schedule::abridged } else { |diagram| diagram };
-        decisive.print(is_verbose, cut)
+        found.print_diagram()
+    }
+
+    /// Describes the schedule behind a verdict on liveness.
+    pub(super) fn shape(&self) -> Option<String> {
+        let Played { text, run } = self.found.as_ref()?;
+        schedule::shape(text, run.performed.len())
     }
 }
 
 impl Played {
-    fn print(&self, is_verbose: bool, cut: fn(String) -> String) -> Result<(), Failure> {
-        if is_verbose {
-            // The record is in the notation of scenarios, which has one item on each line.
-            return print_unwrapped(&abridged_record(&self.text, &self.run));
-        }
-        let diagram = diagram(&self.text).map_err(|error| Failure::new(Exit::BadData, error))?;
-        print(&(cut(diagram) + "\n"))
+    fn print_diagram(&self) -> Result<(), Failure> {
+        let whole = diagram(&self.text).map_err(|error| Failure::new(Exit::BadData, error))?;
+        let is_counterexample = self.run.without_schedule(&self.text).is_some();
+        let shown = if is_counterexample { schedule::abridged(whole) } else { whole };
+        print(&(shown + "\n"))
     }
 }
 

@@ -4,6 +4,7 @@ use crate::cli::input::stories;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::shell_word;
 use quorate_cluster::{Cluster, Setup};
 use quorate_core::{Index, ServerId};
@@ -11,9 +12,7 @@ use quorate_models::Bounds;
 use quorate_specification::convergence::CalmLine;
 use quorate_specification::custom::Properties;
 use quorate_specification::rules::{configuration_at, has_majority};
-use quorate_specification::{
-    CheckedCluster, Replay, Scenario, continued, crash_servers, replay, without_expected_violation,
-};
+use quorate_specification::{CheckedCluster, Replay, Scenario, continued, crash_servers, replay};
 use std::path::Path;
 
 /// The end of a scenario.
@@ -37,12 +36,23 @@ impl Start {
         formulas: Properties,
     ) -> Result<Start, Failure> {
         let command = line.without("--from").arguments();
-        let text = stories::read(file, &format!("{} --from", command.trim_start()))?;
+        let mut text = stories::read(file, &format!("{} --from", command.trim_start()))?;
         let name = file.display().to_string();
 
         let refuse = |why: String| Failure::new(Exit::BadData, format!("{name}: {why}"));
-        let scenario = Scenario::parse(&text).map_err(|error| refuse(error.to_string()))?;
-        let run = run_of(&scenario, &name).map_err(refuse)?;
+        let (mut scenario, mut run) = play(&text).map_err(refuse)?;
+        let beginning = run.without_schedule(&text);
+        if let Some(beginning) = &beginning {
+            text.clone_from(beginning);
+            (scenario, run) = play(&text).map_err(refuse)?;
+        }
+        must_be_able_to_continue(&scenario, &run, &name).map_err(refuse)?;
+        if beginning.is_some() {
+            note(&format!(
+                "{name} is a counterexample to liveness, so the search begins at `calm`"
+            ));
+        }
+
         let setup = scenario.setup_at(usize::MAX);
         let calm = scenario.calm_at_end(&run);
 
@@ -52,7 +62,6 @@ impl Start {
             let message = format!("INCOMPLETE: --until: {why}; {remedy}");
             return Err(Failure::new(Exit::Incomplete, message));
         }
-        let text = without_expected_violation(&text);
         let mut start = Start { name, text, setup, cluster: run.end, calm };
         start.stop_servers_that_are_down();
         Ok(start)
@@ -107,10 +116,16 @@ impl Start {
     }
 }
 
-/// Returns the run of a scenario, or the reason why no action can follow it. A lack of
-/// progress is no such reason: the question may be whether some schedule ends it.
-fn run_of(scenario: &Scenario, name: &str) -> Result<Replay, String> {
-    let run = replay(scenario).map_err(|error| error.to_string())?;
+/// Parses and runs a scenario.
+fn play(text: &str) -> Result<(Scenario, Replay), String> {
+    let scenario = Scenario::parse(text).map_err(|error| error.to_string())?;
+    let run = replay(&scenario).map_err(|error| error.to_string())?;
+    Ok((scenario, run))
+}
+
+/// Fails if no action can follow a scenario. A lack of progress is no such reason: the question may
+/// be whether some schedule ends it.
+fn must_be_able_to_continue(scenario: &Scenario, run: &Replay, name: &str) -> Result<(), String> {
     if let Some(violation) = run.unsafe_violation() {
         if scenario.properties().contains(violation.property) {
             let version = &scenario.clone().with_properties(Default::default()).heading()[0];
@@ -126,16 +141,12 @@ fn run_of(scenario: &Scenario, name: &str) -> Result<Replay, String> {
             shell_word(name)
         ));
     }
-    // A counterexample to liveness expects its violation, and can go on.
-    if let Some(property) = &run.expected
-        && run.as_expected().is_err()
-    {
+    if let Some(property) = &run.expected {
         return Err(format!("no action can follow `expect violated {property}`; delete that line"));
     }
 
-    scenario.must_keep_faults(&run).map_err(|error| error.to_string())?;
-    must_have_had_elections(CheckedCluster::begin(scenario).cluster())?;
-    Ok(run)
+    scenario.must_keep_faults(run).map_err(|error| error.to_string())?;
+    must_have_had_elections(CheckedCluster::begin(scenario).cluster())
 }
 
 /// Fails if a log has an entry of a term that no majority has reached, so that nobody has won it.
