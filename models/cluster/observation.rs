@@ -3,7 +3,9 @@
 //! Both change only by observations, and see nothing else of a server. **So two actions with equal
 //! observations have the same effect on them,** which lets a search compute that effect once.
 
-use crate::{Action, BeforeStep, Clients, Effects, History, Log, ServerStep, State, WaitingKind};
+use crate::{
+    Action, BeforeStep, Clients, Effects, History, Log, Requests, ServerStep, State, WaitingKind,
+};
 use quorate_core::{
     AbstractAction, Event, Index, Message, Outcome, Reply, RequestId, Role, ServerId, Term,
 };
@@ -48,13 +50,13 @@ pub fn observe<'a, L>(
     }
 
     // A request comes before the step that it causes, so a read need not see what that commits.
-    if let Action::Propose { server, requests } = action {
-        for request in requests {
-            see(Observation::Write { request: *request, server: *server });
+    let server = state.id;
+    match action.requests() {
+        Requests::Writes(requests) => {
+            requests.iter().for_each(|&request| see(Observation::Write { request, server }));
         }
-    }
-    if let Action::Read { server, request } = *action {
-        see(Observation::Read { request, server });
+        Requests::Read(request) => see(Observation::Read { request, server }),
+        Requests::Nothing => {}
     }
     observe_step(before, state, effects, keep, see);
 }

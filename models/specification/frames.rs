@@ -610,6 +610,5 @@ fn write_frame(write: &Write) -> WriteFrame {
 
 /// Returns the server of an action that does not concern the network.
 fn acting_server(action: &Action) -> Option<ServerId> {
-    let is_arrival = matches!(action, Action::Deliver(_) | Action::Duplicate(_));
-    if is_arrival { None } else { action.server() }
+    if action.received().is_some() { None } else { action.server() }
 }

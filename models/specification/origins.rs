@@ -28,7 +28,7 @@ impl Origins {
         let mut of_messages = BTreeMap::new();
         let mut of_deliveries = BTreeMap::new();
         for (number, action) in actions.iter().enumerate() {
-            if let Action::Deliver(envelope) | Action::Duplicate(envelope) = action
+            if let Some(envelope) = delivered(&mut action.clone())
                 && let Some(origin) = of_messages.get(envelope)
             {
                 of_deliveries.insert(number, *origin);
@@ -57,13 +57,14 @@ impl Origins {
         cluster: &Cluster,
         sent: &[Vec<Envelope>],
     ) -> Action {
-        let counterpart = |old: &Envelope| {
+        let mut adapted = action.clone();
+        if let Some(old) = delivered(&mut adapted) {
             let new = self.with_the_same_origin(number, old, sent);
-            new.unwrap_or_else(|| most_similar(old, cluster, sent)).clone()
-        };
+            *old = new.unwrap_or_else(|| most_similar(old, cluster, sent)).clone();
+            return adapted;
+        }
+
         match action {
-            Action::Deliver(old) => Action::Deliver(counterpart(old)),
-            Action::Duplicate(old) => Action::Duplicate(counterpart(old)),
             // The server may have fewer writes now, or more, if a sync was removed.
             Action::Sync { server, .. } => {
                 let pending =
@@ -75,7 +76,7 @@ impl Origins {
                 let applied = cluster.server(*server).map_or(*index, |own| own.state.last_applied);
                 Action::Compact { server: *server, index: applied.min(*index) }
             }
-            other => other.clone(),
+            _ => adapted,
         }
     }
 
@@ -88,6 +89,26 @@ impl Origins {
     ) -> Option<&'a Envelope> {
         let Origin { action, place } = *self.0.get(&number)?;
         sent[action].iter().filter(|new| new.to == old.to).take(place + 1).last()
+    }
+}
+
+/// Returns the message in flight that an action delivers, as it was sent.
+const fn delivered(action: &mut Action) -> Option<&mut Envelope> {
+    match action {
+        Action::Deliver(envelope) | Action::Duplicate(envelope) => Some(envelope),
+        Action::ElectionTimeout(_)
+        | Action::HeartbeatTimeout(_)
+        | Action::Drop(_)
+        | Action::Sync { .. }
+        | Action::Crash { .. }
+        | Action::Propose { .. }
+        | Action::Read { .. }
+        | Action::Cut { .. }
+        | Action::Heal
+        | Action::Change { .. }
+        | Action::Transfer { .. }
+        | Action::Compact { .. }
+        | Action::Wipe(_) => None,
     }
 }
 

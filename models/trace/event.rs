@@ -41,6 +41,12 @@ impl Event {
         let (Event::State(state) | Event::Restart(state)) = self else { return None };
         if let Base::Snapshot(last) = state.base { Some(last) } else { None }
     }
+
+    /// Returns the configuration of that snapshot, if the log can say whether it is right.
+    pub(crate) fn snapshot_configuration(&self) -> Option<Option<&Configuration>> {
+        let (Event::State(state) | Event::Restart(state)) = self else { return None };
+        state.in_snapshot.as_ref().map(Option::as_deref)
+    }
 }
 
 /// The memory of a server.
@@ -52,6 +58,8 @@ pub(crate) struct State {
     pub(crate) commit: Index,
     /// The configuration that it declares, which is `Some(None)` if it knows no voters.
     pub(crate) declared: Option<Option<Box<Configuration>>>,
+    /// The same for the configuration of its snapshot, if changes take effect when they are appended.
+    pub(crate) in_snapshot: Option<Option<Box<Configuration>>>,
     /// The log up to `entries`.
     pub(crate) base: Base,
     pub(crate) entries: Vec<Entry>,
@@ -128,7 +136,15 @@ fn state(fields: &Fields<'_>, header: &mut Header) -> Result<State, Refusal> {
     let base = base(fields)?;
     let entries = entries(fields, base, header)?;
     let declared = declared.map(|declared| declared.map(Box::new));
-    Ok(State { seq, term, vote, role, commit, declared, base, entries })
+    let in_snapshot = match &fields.snapshot {
+        Some(snapshot)
+            if header.changes == Changes::OnAppend && !snapshot.configuration.is_blank() =>
+        {
+            Some(header.members(&snapshot.configuration)?.map(Box::new))
+        }
+        _ => None,
+    };
+    Ok(State { seq, term, vote, role, commit, declared, in_snapshot, base, entries })
 }
 
 /// Reads an index, which is 0 before the first entry.

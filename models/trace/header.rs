@@ -48,6 +48,8 @@ const CHANGES: [(&str, Changes); 2] = [("append", Changes::OnAppend), ("apply", 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Header {
     pub(crate) changes: Changes,
+    /// The number or the name of the cluster, if a header so far has one.
+    pub(crate) cluster: Option<String>,
     /// The initial voters and learners, each sorted, and then the later servers.
     pub(crate) names: Vec<String>,
     /// The servers that vote in any configuration so far.
@@ -68,6 +70,28 @@ pub(crate) fn place_of(server: ServerId) -> usize {
 /// Returns the ids of the first `count` servers.
 pub(crate) fn ids(count: usize) -> impl Iterator<Item = ServerId> {
     (1..).filter_map(ServerId::new).take(count)
+}
+
+/// Notes the cluster of a further header. A header without one fits any cluster.
+pub(crate) fn join_clusters(
+    known: &mut Option<String>,
+    next: Option<String>,
+) -> Result<(), Refusal> {
+    let Some(next) = next else { return Ok(()) };
+    let known = known.get_or_insert_with(|| next.clone());
+    if *known != next {
+        return Err(Refusal::Malformed(format!(
+            "cluster: {next:?}, but an earlier header has {known:?}; expected the files of one cluster"
+        )));
+    }
+    Ok(())
+}
+
+/// Returns the sets of which a decision needs a majority: the voters, and the other outgoing ones.
+pub(crate) fn quorum_sets(configuration: &Configuration) -> [ServerSet; 2] {
+    let voters = configuration.voters();
+    let outgoing = configuration.outgoing();
+    [voters, if outgoing == voters { ServerSet::EMPTY } else { outgoing }]
 }
 
 fn too_large() -> Refusal {
@@ -111,7 +135,9 @@ impl Header {
             .map_err(|_| fields.voters.refused("voters", "a list with at least one name"))?;
         let voters = ids(voters).collect();
         let entries = Vec::new();
-        let mut header = Header { changes, names, voters, configuration, entries, ignored };
+        let cluster = fields.cluster.name().filter(|name| !name.is_empty()).map(String::from);
+        let mut header =
+            Header { changes, cluster, names, voters, configuration, entries, ignored };
         header.entries = header.entries(&fields, Index::ZERO)?;
         if !header.entries.is_sorted_by_key(|entry| entry.term) {
             return Err(Refusal::Malformed("entries: a term decreases; expected a log".into()));
@@ -127,24 +153,34 @@ impl Header {
             header.expect_initial_voters(&last.configuration);
         }
         header.expect_initial_voters(&fields.configuration);
+
+        let field = &fields.configuration;
+        if changes != Changes::Never && !field.is_blank() && !header.has_initial_voters(field) {
+            return Err(
+                field.refused("configuration", "the voters of this header, or no such field")
+            );
+        }
         Ok(header)
     }
 
     /// Checks that a further header in a file means the same as this one. Its text may differ, for
     /// example in a time, or in the order of the voters.
-    pub(crate) fn check_repetition(&self, line: &str) -> Result<(), Refusal> {
+    pub(crate) fn check_repetition(&mut self, line: &str) -> Result<(), Refusal> {
         // The servers that have joined since follow those of the first line.
-        let is_same = |again: Header| {
+        let is_same = |again: &Header| {
             self.names.starts_with(&again.names)
                 && self.changes == again.changes
                 && self.configuration == again.configuration
                 && self.entries == again.entries
         };
-        if Header::parse(line, Ignored::default()).is_ok_and(is_same) {
-            return Ok(());
-        }
-        let why = "a second header that differs from the first; expected the same after a restart";
-        Err(Refusal::Malformed(why.into()))
+        let Some(again) = Header::parse(line, Ignored::default()).ok().filter(is_same) else {
+            let why =
+                "a second header that differs from the first; expected the same after a restart";
+            return Err(Refusal::Malformed(why.into()));
+        };
+
+        self.ignored.has_other_voters |= again.ignored.has_other_voters;
+        join_clusters(&mut self.cluster, again.cluster)
     }
 
     /// Returns the server that a field names.
@@ -223,10 +259,7 @@ impl Header {
             return listed == Some(initial);
         }
         match self.members(field) {
-            Ok(Some(declared)) => {
-                let outgoing = declared.outgoing();
-                declared.voters() == initial && (outgoing.is_empty() || outgoing == initial)
-            }
+            Ok(Some(declared)) => quorum_sets(&declared) == [initial, ServerSet::EMPTY],
             // A new server knows no voters yet.
             Ok(None) => true,
             Err(_) => false,

@@ -16,6 +16,7 @@ use std::fmt;
 pub(crate) struct Fields<'a> {
     pub(crate) format: Field<'a>,
     pub(crate) version: Field<'a>,
+    pub(crate) cluster: Field<'a>,
     pub(crate) voters: Field<'a>,
     pub(crate) learners: Field<'a>,
     pub(crate) changes: Field<'a>,

@@ -10,7 +10,7 @@ mod verdict;
 
 use crate::event::{Event, Line};
 use crate::frames::{Keep, Kind, Recent};
-use crate::header::{Header, ids, place_of};
+use crate::header::{Header, ids, join_clusters, place_of};
 use crate::ignored::Ignored;
 use crate::logs::Log;
 use crate::monitor::{Monitor, must_be_readable};
@@ -61,8 +61,13 @@ pub fn audit(sources: Vec<Source<'_>>, options: Options<'_>) -> Result<Report, U
     let mut lanes: Vec<Lane<'_>> = sources.into_iter().map(Lane::new).collect();
     let mut first: Option<(Header, String)> = None;
     let mut ignored = Ignored::default();
+    let mut cluster = None;
     for lane in &mut lanes {
-        let mut header = lane.read(|line| Header::parse(line, ignored.clone()))?;
+        let mut header = lane.read(|line| {
+            let mut header = Header::parse(line, ignored.clone())?;
+            join_clusters(&mut cluster, header.cluster.take())?;
+            Ok(header)
+        })?;
         // Headers may differ in the fields that are ignored.
         if let Some(header) = &mut header {
             ignored = mem::take(&mut header.ignored);
@@ -86,7 +91,7 @@ pub fn audit(sources: Vec<Source<'_>>, options: Options<'_>) -> Result<Report, U
         missing.extend(lanes.is_empty().then(|| "there is no file".to_owned()));
         return Ok(Report { missing, is_merged: lanes.len() > 1, ..Report::default() });
     };
-    Merge::new(Header { ignored, ..header }, lanes, options).run()
+    Merge::new(Header { cluster, ignored, ..header }, lanes, options).run()
 }
 
 /// For each file that has stopped before its end, the rule that its current line breaks.
@@ -297,6 +302,10 @@ impl<'a, 'b> Merge<'a, 'b> {
 
         let last = current.event.as_ref().and_then(Event::snapshot);
         let snapshot = last.map(|last| self.protocol.snapshot(server, last)).transpose()?;
+        let declared = current.event.as_ref().and_then(Event::snapshot_configuration);
+        if let (Some(entries), Some(declared)) = (snapshot, declared) {
+            self.protocol.must_have_voters(server, entries, declared)?;
+        }
         if let Some(event) = current.event.take() {
             let snapshot = snapshot.unwrap_or_default();
             let logs = &mut self.protocol.logs;

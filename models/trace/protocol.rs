@@ -12,7 +12,7 @@ pub(crate) use designs::Departure;
 
 use crate::applied::Fates;
 use crate::harm::Claims;
-use crate::header::{Changes, Header, ids, place_of};
+use crate::header::{Changes, Header, ids, place_of, quorum_sets};
 use crate::logs::{Entry, Log, Logs};
 use crate::refusal::{
     ACK_IS_DURABLE, Broken, ENTRIES_ARE_THE_LEADERS, Refusal, SNAPSHOT_IS_CHOSEN,
@@ -163,6 +163,31 @@ impl Protocol {
         };
         let has = format!("{server} has a snapshot up to index {index} of term {term}");
         Err(Broken::so_far(SNAPSHOT_IS_CHOSEN, format!("{has}, but that index {fault}")))
+    }
+
+    /// Checks that a snapshot with these committed entries declares their last voters, or else those
+    /// of the header.
+    pub(crate) fn must_have_voters(
+        &self,
+        server: ServerId,
+        entries: Log,
+        declared: Option<&Configuration>,
+    ) -> Result<(), Broken> {
+        let index = self.logs.last_index(entries);
+        let committed = self.logs.configuration(entries).unwrap_or(self.configuration);
+        let has = match declared {
+            Some(declared) if quorum_sets(declared) == quorum_sets(&committed) => return Ok(()),
+            // A new server knows no voters yet.
+            None if index == Index::ZERO => return Ok(()),
+            Some(declared) => format!("the configuration {declared}"),
+            None => "no voters".to_owned(),
+        };
+
+        let why = format!(
+            "{server} has a snapshot up to index {index} with {has}, but the committed entries \
+             have {committed} there"
+        );
+        Err(Broken::finally(SNAPSHOT_IS_CHOSEN, why))
     }
 
     /// Returns what the servers have claimed in the steps so far.

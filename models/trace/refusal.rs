@@ -28,7 +28,7 @@ const LINKS: [(&str, &str); 9] = [
     (ACK_IS_DURABLE, "A server acknowledges the leader's entries only after they are durable."),
     (ENTRIES_ARE_THE_LEADERS, "Each entry has the term and the value that its leader gave it."),
     (TRUNCATE_ON_CONFLICT, "A server removes entries only if they conflict with the leader's."),
-    (SNAPSHOT_IS_CHOSEN, "A snapshot ends at a committed entry."),
+    (SNAPSHOT_IS_CHOSEN, "A snapshot ends at a committed entry, and has the voters at that entry."),
     (APPLIED_IN_ORDER, "Between two restarts, a server applies increasing indices."),
     (
         NO_ENTRY_IS_SKIPPED,

@@ -3,6 +3,7 @@
 mod changes;
 mod designs;
 mod differences;
+mod fields;
 mod order;
 mod reasons;
 mod second_voter;

@@ -63,17 +63,22 @@ fn an_unknown_word_leads_to_the_one_that_was_meant() {
 }
 
 #[test]
-fn more_voters_than_servers_cause_a_warning() {
+fn more_voters_than_servers_are_refused() {
     let mut session = Session::new("excess_voters");
     let line = "check small --elections 0 --voters 5";
-    let run = session.run(line);
-    assert_eq!(run.code, Some(2), "without elections, there is no leader");
-    let warning = format!("the model has only 3 servers; try quorate {line} --servers 5\n");
-    assert!(run.stderr.ends_with(&warning), "{}", run.stderr);
+    for line in [line, "show leader_elected --model small --voters 5"] {
+        let run = session.run(line);
+        run.must_fail(64);
+        assert!(
+            run.stderr.ends_with(&format!("try quorate {line} --servers 5\n")),
+            "{}",
+            run.stderr
+        );
+    }
 
     // The two voters of `shipped` are not the user's choice.
     for line in [&format!("{line} --servers 5"), "check shipped --elections 0 --servers 1"] {
         let run = session.run(line);
-        assert!(run.code == Some(2) && !run.stderr.contains("warning"), "{}", run.stderr);
+        assert!(run.stdout.contains("no leader was elected"), "{}", run.stderr);
     }
 }

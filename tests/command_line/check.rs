@@ -67,17 +67,13 @@ fn each_reduction_can_be_switched_off() {
 }
 
 #[test]
-fn default_check_begins_with_random_states() {
+fn a_bare_check_is_that_of_standard_with_any_output() {
     let mut session = Session::new("check_default");
-    let limited = session.run("check --threads 1 --time-limit 0.001s");
-    assert_eq!(limited.code, Some(2));
-    assert!(limited.stderr.starts_with("inductive: "), "{}", limited.stderr);
-    // The limit bounds both parts, so no time is left for the search.
-    let reason = "INCOMPLETE: stopped by the time limit of 0.001 s; no violation in 1 states";
-    assert!(limited.stdout.starts_with(reason), "{}", limited.stdout);
-    for line in ["check standard", "check --crashes 0", "check --save it.txt"] {
-        let search = session.run(&format!("{line} --threads 1 --state-limit 1"));
-        assert!(search.stderr.starts_with("checking standard"), "{line}: {}", search.stderr);
+    let standard = session.run("check standard --threads 1 --state-limit 1");
+    assert!(standard.stderr.starts_with("checking standard"), "{}", standard.stderr);
+    for options in ["", "--save it.txt", "--html it.html", "--mermaid it.mmd", "--continue"] {
+        let bare = session.run(&format!("check {options} --threads 1 --state-limit 1"));
+        assert_eq!((bare.code, &bare.stderr), (Some(2), &standard.stderr), "{options}");
     }
 }
 

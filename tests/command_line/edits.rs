@@ -48,6 +48,19 @@ fn clone_core(session: &Session) -> PathBuf {
 }
 
 #[test]
+fn counts_are_recorded_only_in_the_surrounding_clone() {
+    let session = Session::new("edits_counts_of_clone");
+    let core = clone_core(&session);
+    fs::create_dir_all(session.directory.join("models/checker")).unwrap();
+    session.write("models/checker/counts.txt", "# counts\n");
+
+    let line = "check small --update-counts";
+    assert_eq!(run_in(&core, quorate(), line).code, Some(0));
+    assert!(session.read("models/checker/counts.txt").starts_with("# counts\nsmall fast "));
+    run_in(Path::new("/"), quorate(), line).must_fail(64);
+}
+
+#[test]
 fn no_command_gives_a_verdict_in_a_clone_with_another_core() {
     let mut session = Session::new("edits_clone");
     fs::write(clone_core(&session).join("read.rs"), "// edited").unwrap();

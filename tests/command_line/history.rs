@@ -616,7 +616,8 @@ fn a_cas_that_answers_false_is_no_success() {
 
     for options in READINGS {
         for template in &templates {
-            for answer in ["false", r#""False""#, "{:status :ok :body {:swapped false}}"] {
+            let nested = "{:status :ok :body {:swapped false}}";
+            for answer in ["false", r#""False""#, nested, "[false 3 false]", "#{false}"] {
                 assert_code(written(&history(answer), template), options, 65);
             }
             for answer in ["[false 3]", "true", "17", "{:swapped true :revision 7}"] {
@@ -627,7 +628,21 @@ fn a_cas_that_answers_false_is_no_success() {
         let without_key = written(&history("false"), &templates[2]);
         assert_code(without_key.replace(":cas :value [1 false]", ":cas :value false"), options, 65);
     }
-    assert_code(edn(&history("[false 1]")), "--results", 65);
+    for options in READINGS {
+        assert_code(edn(&history("[5 false]")), options, 65);
+        assert_code(edn(&history("[false 3 true]").replace("false", "1")), options, 0);
+
+        // Only as a result is such a value no refusal: it may be the previous value.
+        let code = if options == "--results" { 0 } else { 65 };
+        for answer in [":fail", r#""mismatch""#, "0", "-1", "{:error :conflict}", "{:revision 7}"] {
+            assert_code(edn(&history(answer)), options, code);
+        }
+    }
+    assert_code(
+        edn(&history("[false 3]").replace("invoke cas [false", "invoke cas [nil")),
+        "--late-arguments",
+        0,
+    );
 
     // The remedy of the message.
     let refused = history("false").replace("ok cas", "fail cas").replace("read 3", "read false");

@@ -58,6 +58,6 @@ mod terminal;
 mod texts;
 mod traces;
 mod untested;
+mod unused_bounds;
 mod verdicts;
-mod warnings;
 mod without_proc;

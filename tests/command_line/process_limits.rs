@@ -52,7 +52,8 @@ fn a_replay_gives_up_on_too_many_orders_of_messages() {
         session.run_under("-d 409600", "replay calm.txt")
     };
     let stopped = run("calm order=any");
-    stopped.must_fail(65);
+    stopped.must_fail(2);
+    session.run_under("-d 409600", "show leader_elected --from calm.txt").must_fail(2);
     assert!(stopped.stderr.contains("line 3: INCOMPLETE: "), "{}", stopped.stderr);
     for remedy in ["calm", "calm down={n4,n5} order=any"] {
         assert_eq!(run(remedy).code, Some(0), "{remedy}");

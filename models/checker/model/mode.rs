@@ -74,6 +74,14 @@ impl Bounds {
         (requests > MAX_FAST_REQUESTS).then_some("there are more than 32 requests")
     }
 
+    /// Returns the flags of the budgets above 0 that belong to faults which an edit has added.
+    #[doc(hidden)]
+    pub fn added_faults(&self) -> Vec<&'static str> {
+        let added =
+            self.budgets().filter(|(kind, _, limit)| *limit > 0 && !FAST_BUDGETS.contains(kind));
+        added.map(|(_, budget, _)| budget.flag).collect()
+    }
+
     /// Names a kind of action that the plain model offers, and that is not supported.
     fn why_unsupported(&self, is_supported: fn(ActionKind) -> bool) -> Option<&'static str> {
         static REASONS: LazyLock<Vec<String>> = LazyLock::new(|| {

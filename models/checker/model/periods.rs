@@ -10,8 +10,8 @@
 //! consults its clock before each read. Timeouts still come at any moment, and a leader can still
 //! pause for any time. Blocking the follower's timeout instead would exclude such pauses.
 
-use quorate_cluster::{Action, Permutation, Permute};
-use quorate_core::{ServerId, ServerSet};
+use quorate_cluster::{Permutation, Permute};
+use quorate_core::{Input, ServerId, ServerSet};
 use quorate_specification::Transition;
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ impl TimerEvent {
         let server = transition.acting()?;
         let leads = [transition.before, transition.after]
             .map(|cluster| cluster.server(server).is_some_and(|one| one.state.role.is_leader()));
-        let has_expired = matches!(transition.action, Action::ElectionTimeout(_));
+        let has_expired = matches!(transition.action.input(), Some(Input::ElectionTimeout));
         let has_started = transition.action.kind().restarts()
             || transition.result.step.as_ref().is_some_and(|step| step.effects.timers.election);
 

@@ -111,8 +111,8 @@ impl TermBound {
 /// enters or sends. A sent term counts because its receiver would take it as a known one.
 fn known_and_new_term(done: &ServerAction<'_>) -> (Term, Term) {
     let mut known = done.before.state.current_term;
-    if let Action::Deliver(envelope) | Action::Duplicate(envelope) = done.action {
-        known = known.max(term_in(envelope));
+    if let Some(envelope) = done.action.received() {
+        known = known.max(term_in(&envelope));
     }
 
     let entered = done.after.state.current_term;

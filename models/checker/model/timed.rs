@@ -8,7 +8,7 @@ use crate::model::plain::ContainsPlain;
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
 use crate::{PlainModel, PlainState, SearchStatus};
-use quorate_cluster::Action;
+use quorate_cluster::{Action, Requests};
 use quorate_search::{Fingerprint, Resumable, Searchable};
 use quorate_specification::custom::Properties;
 use stateright::{Model, Path, Property};
@@ -26,7 +26,8 @@ type TimedState = (PlainState, Periods);
 
 impl TimedModel {
     fn step(&self, (last, periods): &TimedState, action: Action) -> Option<TimedState> {
-        if matches!(action, Action::Read { server, .. } if !periods.admit_read(server)) {
+        let is_read = matches!(action.requests(), Requests::Read(_));
+        if is_read && action.server().is_some_and(|server| !periods.admit_read(server)) {
             return None;
         }
 

@@ -154,3 +154,23 @@ fn a_check_that_does_not_know_a_message_is_no_pass() {
     assert!(matches!(error, CheckError::Unchecked(_)) && error.to_string().contains("Ping"));
     assert!(run(Some("LeaderAppendOnly")).is_ok());
 }
+
+#[test]
+fn a_changed_bound_that_no_run_reaches_is_no_pass() {
+    let unchecked = |check: ModelCheck| match check.run(&mut |_| {}) {
+        Ok(_) => Vec::new(),
+        Err(CheckError::Unchecked(gap)) => {
+            gap.properties.into_iter().map(|(name, _)| name).collect()
+        }
+        Err(other) => panic!("{other}"),
+    };
+    assert_eq!(unchecked(ModelCheck::new(Bounds { max_term: 2, ..TINY })), ["--max-term"]);
+    assert_eq!(unchecked(ModelCheck::new(Bounds { transfers: 1, ..TINY })), ["--transfers"]);
+    let reached = Bounds { max_term: 2, elections: 2, crashes: 1, max_log: 9, ..TINY };
+    assert_eq!(unchecked(ModelCheck::new(reached)), [""; 0]);
+
+    // The second term of this model is not the caller's choice.
+    let standard = find("standard").expect("a model").bounds;
+    let single = Bounds { servers: 1, crashes: 0, ..standard };
+    assert_eq!(unchecked(named("standard").bounds(single)), [""; 0]);
+}

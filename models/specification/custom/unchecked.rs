@@ -21,8 +21,6 @@ const UNTESTED: &str = "no premise of it was ever true; raise the bound of what 
                         `check` lists under `not seen`; if the premise of P => Q need not occur, \
                         write ~P \\/ Q";
 
-const UNUSED: &str = "within the other bounds, no server has taken or accepted this action";
-
 const GUESSED: &str = "it reads logs or the history, but the run begins with a snapshot whose \
                        entries are unknown";
 
@@ -97,11 +95,10 @@ impl Properties {
         self.note_untested_formulas();
     }
 
-    /// Notes that no run of a finished search has used a budget that the user has asked for. So no
-    /// property was checked with its kind of action.
+    /// Notes that no run of a finished search has reached a bound that the user has asked for.
     #[doc(hidden)]
-    pub fn note_unused_budget(&mut self, flag: &str) {
-        self.list_as_unchecked(&format!("--{flag}"), UNUSED);
+    pub fn note_unused_bound(&mut self, flag: &str, why: &str) {
+        self.list_as_unchecked(&format!("--{flag}"), why);
     }
 
     /// Returns the subject of the selected built-in properties, if a search has never met it. For a

@@ -9,8 +9,10 @@
 //! without CheckQuorum.
 
 use crate::transition::Transition;
-use quorate_cluster::{Action, Clients, Cluster, Committed, Effects, Envelope, History, Server};
-use quorate_core::{Applied, Event, Index, Message, Reply, RequestId, ServerId, ServerSet, Term};
+use quorate_cluster::{
+    Action, Clients, Cluster, Committed, Effects, Envelope, History, Requests, Server,
+};
+use quorate_core::{Applied, Event, Index, Message, Reply, ServerId, ServerSet, Term};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -111,17 +113,6 @@ pub struct ServerChange<'a> {
     pub replies: &'a [Reply],
     /// The reported events.
     pub events: &'a [Event],
-}
-
-/// The client requests in an action.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Requests<'a> {
-    /// No request.
-    Nothing,
-    /// Writes.
-    Writes(&'a [RequestId]),
-    /// A read.
-    Read(RequestId),
 }
 
 /// The part of a cluster that does not belong to servers.
@@ -273,11 +264,7 @@ impl<'a> ServerChange<'a> {
             before,
             after,
             restarted: action.kind().restarts(),
-            requests: match action {
-                Action::Propose { requests, .. } => Requests::Writes(requests),
-                Action::Read { request, .. } => Requests::Read(*request),
-                _ => Requests::Nothing,
-            },
+            requests: action.requests(),
             restored: effects.and_then(|effects| effects.restore),
             applied: effects.and_then(|effects| effects.apply),
             replies: effects.map_or(&[], |effects| &effects.reply),

@@ -29,7 +29,7 @@ mod text;
 mod waiting;
 
 pub use application::{AppliedKept, ApplyInOrder, StateMachineSafety};
-pub use check::{Check, ClusterState, Facts, Past, Requests, ServerChange, Verdict, Votes};
+pub use check::{Check, ClusterState, Facts, Past, ServerChange, Verdict, Votes};
 pub use clause::{Clause, MatchIndices, Replica, Replicas};
 pub use commitment::{
     CommitKnown, CommittedDurable, LeaderCompleteness, MatchDurable, SnapshotCommitted,
@@ -38,6 +38,7 @@ pub use elections::{ElectionSafety, LeaderVotes, VoteOnce};
 pub use logs::{LeaderAppendOnly, LogMatching, LogTerms};
 pub use messages::NoRefusal;
 pub use monotonic::{CommitMonotonic, MatchMonotonic, NextGtMatch, TermMonotonic};
+pub use quorate_cluster::Requests;
 pub use reads::ReadNeverStale;
 pub use requests::{Integrity, OneOutcome};
 #[doc(hidden)]

@@ -2,7 +2,7 @@
 
 use super::{Step, arrival, is_superseded, leads, step};
 use crate::transition::Transition;
-use quorate_cluster::{Action, State};
+use quorate_cluster::{Requests, State};
 use quorate_core::{Message, Outcome, Role};
 
 /// Returns whether the server is a leader that is not transferring its leadership.
@@ -24,7 +24,7 @@ pub(super) fn write_unknown(transition: &Transition<'_>) -> bool {
 }
 
 pub(super) fn write_busy(transition: &Transition<'_>) -> bool {
-    matches!(transition.action, Action::Propose { .. })
+    matches!(transition.action.requests(), Requests::Writes(_))
         && answered(transition, |outcome| matches!(outcome, Outcome::Busy))
 }
 
@@ -35,7 +35,7 @@ pub(super) fn write_refused(transition: &Transition<'_>) -> bool {
 
 pub(super) fn write_at_old_leader(transition: &Transition<'_>) -> bool {
     step(transition).is_some_and(|step| {
-        matches!(transition.action, Action::Propose { .. })
+        matches!(transition.action.requests(), Requests::Writes(_))
             && !write_busy(transition)
             && accepts_requests(step.before)
             && is_superseded(transition, step.before)
@@ -66,18 +66,18 @@ pub(super) fn read_served_before_later(transition: &Transition<'_>) -> bool {
 }
 
 pub(super) fn read_busy(transition: &Transition<'_>) -> bool {
-    matches!(transition.action, Action::Read { .. })
+    matches!(transition.action.requests(), Requests::Read(_))
         && answered(transition, |outcome| matches!(outcome, Outcome::Busy))
 }
 
 pub(super) fn read_refused(transition: &Transition<'_>) -> bool {
-    matches!(transition.action, Action::Read { .. })
+    matches!(transition.action.requests(), Requests::Read(_))
         && step(transition).is_some_and(|step| !leads(step.before))
         && answered(transition, |outcome| matches!(outcome, Outcome::ReadFailed(_)))
 }
 
 pub(super) fn read_failed(transition: &Transition<'_>) -> bool {
-    !matches!(transition.action, Action::Read { .. })
+    !matches!(transition.action.requests(), Requests::Read(_))
         && answered(transition, |outcome| matches!(outcome, Outcome::ReadFailed(_)))
 }
 
@@ -85,7 +85,7 @@ pub(super) fn read_before_noop(transition: &Transition<'_>) -> bool {
     step(transition).is_some_and(|step| {
         let Role::Leader(leader) = &step.before.role else { return false };
         accepts_requests(step.before)
-            && matches!(transition.action, Action::Read { .. })
+            && matches!(transition.action.requests(), Requests::Read(_))
             && !read_busy(transition)
             && step.before.commit_index < leader.first_index
     })
@@ -93,7 +93,7 @@ pub(super) fn read_before_noop(transition: &Transition<'_>) -> bool {
 
 pub(super) fn read_at_old_leader(transition: &Transition<'_>) -> bool {
     step(transition).is_some_and(|step| {
-        matches!(transition.action, Action::Read { .. })
+        matches!(transition.action.requests(), Requests::Read(_))
             && !read_busy(transition)
             && accepts_requests(step.before)
             && is_superseded(transition, step.before)

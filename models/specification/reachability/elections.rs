@@ -2,8 +2,8 @@
 
 use super::{arrival, leads, performed, step};
 use crate::transition::Transition;
-use quorate_cluster::{Action, Envelope};
-use quorate_core::{AbstractAction, Event, Follower, Message, Role, StepDown};
+use quorate_cluster::Envelope;
+use quorate_core::{AbstractAction, Event, Follower, Input, Message, Role, StepDown};
 
 pub(super) fn leader_elected(transition: &Transition<'_>) -> bool {
     performed(transition, |action| matches!(action, AbstractAction::BecomeLeader { .. }))
@@ -125,10 +125,10 @@ pub(super) fn stepped_down(transition: &Transition<'_>, why: StepDown) -> bool {
 
 pub(super) fn hung_disk_did_not_stand(transition: &Transition<'_>) -> bool {
     step(transition).is_some_and(|step| {
-        matches!(transition.action, Action::ElectionTimeout(_))
-            && !leads(step.before)
+        !leads(step.before)
             && step.before.disk_lagging
             && step.before.current_term == step.after.current_term
+            && matches!(transition.action.input(), Some(Input::ElectionTimeout))
     })
 }
 
@@ -155,7 +155,7 @@ pub(super) fn pre_votes_requested_again(transition: &Transition<'_>) -> bool {
     let is_request =
         |envelope: &Envelope| matches!(envelope.message, Message::RequestPreVote { .. });
     arrival(transition).is_some_and(|(step, envelope)| {
-        is_request(envelope) && step.effects.send.iter().any(is_request)
+        is_request(&envelope) && step.effects.send.iter().any(is_request)
     })
 }
 

@@ -18,8 +18,9 @@ pub(crate) mod snapshots;
 
 use crate::properties::{Check, PropertyInfo};
 use crate::transition::Transition;
-use quorate_cluster::{Action, Effects, Entry, Envelope, Log, State};
+use quorate_cluster::{Effects, Entry, Envelope, Log, State};
 use quorate_core::{AbstractAction, Event, Index, Role};
+use std::borrow::Cow;
 
 /// A reachability goal.
 #[derive(Clone, Copy, Debug)]
@@ -249,13 +250,9 @@ fn entry_at<'a>(transition: &Transition<'a>, log: &'a Log, index: Index) -> Opti
 }
 
 /// Returns the step of a server that received a message, and the message.
-fn arrival<'a>(transition: &Transition<'a>) -> Option<(Step<'a>, &'a Envelope)> {
-    match transition.action {
-        Action::Deliver(envelope) | Action::Duplicate(envelope) => {
-            Some((step(transition)?, envelope))
-        }
-        _ => None,
-    }
+fn arrival<'a>(transition: &Transition<'a>) -> Option<(Step<'a>, Cow<'a, Envelope>)> {
+    let envelope = transition.action.received()?;
+    Some((step(transition)?, envelope))
 }
 
 /// Returns whether the step reports an abstract action that passes a test.

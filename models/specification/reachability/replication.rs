@@ -2,8 +2,9 @@
 
 use super::{arrival, entries_after, entry_at, leads, performed, step};
 use crate::transition::Transition;
-use quorate_cluster::{Command, Committed, State};
+use quorate_cluster::{Committed, Envelope, State};
 use quorate_core::{AbstractAction, Flow, Index, Message, Payload, Progress, Role, ServerId};
+use std::borrow::Cow;
 
 /// Returns whether the action committed an entry that passes a test.
 fn committed(transition: &Transition<'_>, test: impl Fn(&Committed) -> bool) -> bool {
@@ -93,14 +94,15 @@ pub(super) fn append_rejected(transition: &Transition<'_>) -> bool {
 
 /// Returns the reply that a leader received in its term, with the progress of the follower before
 /// and after.
-fn answered<'a>(transition: &Transition<'a>) -> Option<(&'a Message<Command>, [&'a Progress; 2])> {
+fn answered<'a>(transition: &Transition<'a>) -> Option<(Cow<'a, Envelope>, [&'a Progress; 2])> {
     let (step, envelope) = arrival(transition)?;
     let is_current = leads(step.before) && leads(step.after);
     let progress = |state: &'a State| progress_of(state, envelope.from);
     if !is_current || envelope.term != step.before.current_term {
         return None;
     }
-    Some((&envelope.message, [progress(step.before)?, progress(step.after)?]))
+    let both = [progress(step.before)?, progress(step.after)?];
+    Some((envelope, both))
 }
 
 fn progress_of(state: &State, server: ServerId) -> Option<&Progress> {
@@ -111,22 +113,23 @@ fn progress_of(state: &State, server: ServerId) -> Option<&Progress> {
 }
 
 pub(super) fn leader_backed_up(transition: &Transition<'_>) -> bool {
-    answered(transition).is_some_and(|(message, [before, after])| {
-        matches!(message, Message::AppendRejected { .. }) && after.next_index < before.next_index
+    answered(transition).is_some_and(|(reply, [before, after])| {
+        matches!(reply.message, Message::AppendRejected { .. })
+            && after.next_index < before.next_index
     })
 }
 
 pub(super) fn late_rejection_ignored(transition: &Transition<'_>) -> bool {
-    answered(transition).is_some_and(|(message, [before, after])| {
+    answered(transition).is_some_and(|(reply, [before, after])| {
         let has_changed = (before.next_index, &before.flow) != (after.next_index, &after.flow);
-        matches!(message, Message::AppendRejected { .. }) && !has_changed
+        matches!(reply.message, Message::AppendRejected { .. }) && !has_changed
     })
 }
 
 pub(super) fn late_acknowledgement_ignored(transition: &Transition<'_>) -> bool {
-    answered(transition).is_some_and(|(message, [before, _])| {
-        matches!(message, Message::AppendAccepted { match_index, .. }
-            if *match_index > Index::ZERO && *match_index < before.match_index)
+    answered(transition).is_some_and(|(reply, [before, _])| {
+        matches!(reply.message, Message::AppendAccepted { match_index, .. }
+            if match_index > Index::ZERO && match_index < before.match_index)
     })
 }
 

@@ -10,8 +10,8 @@ use crate::properties::{
 };
 use crate::{PROPERTIES, PropertyInfo, Refinement, Transition, Violation, coupled, is_fact};
 use quorate_cluster::{
-    Action, ActionResult, BeforeStep, Clients, Cluster, Entry, Envelope, History, Server, Setup,
-    WaitingKind, Write,
+    Action, ActionResult, BeforeStep, Clients, Cluster, Entry, Envelope, History, Requests, Server,
+    Setup, WaitingKind, Write,
 };
 use quorate_core::{Index, Message, RequestId, Role, ServerId, Term};
 
@@ -313,14 +313,14 @@ pub(crate) fn note_action(
     result: &ActionResult,
 ) {
     let Cluster { servers, clients, history, .. } = cluster;
-    match action {
-        Action::Propose { requests, .. } => {
+    match action.requests() {
+        Requests::Writes(requests) => {
             requests.iter().for_each(|request| clients.issue(*request, id, WaitingKind::Write));
         }
-        Action::Read { request, .. } => {
-            clients.issue(*request, id, WaitingKind::Read { must_see: history.published_index() });
+        Requests::Read(request) => {
+            clients.issue(request, id, WaitingKind::Read { must_see: history.published_index() });
         }
-        _ => {}
+        Requests::Nothing => {}
     }
     if action.kind().restarts() {
         clients.forget_server(id);

@@ -2,7 +2,6 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
-use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::count;
 use crate::cli::shell::values::{self, one_of};
 use clap::{ArgMatches, Command, FromArgMatches};
@@ -43,14 +42,23 @@ impl BoundOptions {
         self.0.iter().map(|(bound, value)| format!(" --{} {value}", bound.flag)).collect()
     }
 
-    /// Returns a command line without these options.
-    pub(crate) fn removed_from(&self, line: &CommandLine) -> CommandLine {
-        self.0
-            .iter()
-            .fold(line.clone(), |line, (bound, _)| line.without(&format!("--{}", bound.flag)))
+    /// Returns the options of the faults that an edit has added. No model has those, so each
+    /// suggested command must keep them.
+    pub(crate) fn added_faults(&self) -> BoundOptions {
+        let flags = self.apply(Bounds::LEAST).added_faults();
+        let kept = self.0.iter().filter(|(bound, _)| flags.contains(&bound.flag));
+        BoundOptions(kept.cloned().collect())
     }
 
-    /// Rejects `--duplicates` in a network that would ignore it, and learners without a server.
+    /// Returns a command line without these options, except for added faults.
+    pub(crate) fn removed_from(&self, line: &CommandLine) -> CommandLine {
+        let faults = self.added_faults();
+        let removed = self.bounds().filter(|bound| !faults.has(bound.flag));
+        removed.fold(line.clone(), |line, bound| line.without(&format!("--{}", bound.flag)))
+    }
+
+    /// Rejects `--duplicates` in a network that would ignore it, and voters or learners without a
+    /// server.
     pub(crate) fn must_take_effect(
         &self,
         bounds: &Bounds,
@@ -60,6 +68,14 @@ impl BoundOptions {
             return Err(Failure::usage(format_args!(
                 "--duplicates; expected 0 in the network of facts, which repeats any message; try {}",
                 line.with("--network", "in-flight")
+            )));
+        }
+
+        if self.has("voters") && bounds.voters > bounds.servers {
+            return Err(Failure::usage(format_args!(
+                "--voters: {}; expected at most the number of servers; try {}",
+                bounds.voters,
+                line.with("--servers", &bounds.voters.to_string())
             )));
         }
 
@@ -78,18 +94,6 @@ impl BoundOptions {
             )));
         }
         Ok(())
-    }
-
-    /// Warns if `--voters` exceeds the number of servers.
-    pub(crate) fn warn_of_excess_voters(&self, bounds: &Bounds, line: &CommandLine) {
-        let Bounds { servers, voters, .. } = *bounds;
-        if self.has("voters") && voters > servers {
-            let servers = count(servers.into(), "server");
-            let remedy = line.with("--servers", &voters.to_string());
-            note(&format!(
-                "warning: --voters {voters}: the model has only {servers}; try {remedy}"
-            ));
-        }
     }
 
     /// Returns the bounds of a model with these overrides.

@@ -42,7 +42,8 @@ pub(crate) fn run_of(name: &str, text: &str) -> Result<Steps, Failure> {
     Steps::of(text).map_err(|error| invalid(name, &error))
 }
 
-/// Returns the failure for a scenario that cannot run.
+/// Returns the failure for a scenario that cannot run, or has no verdict.
 pub(crate) fn invalid(name: &str, error: &ScenarioError) -> Failure {
-    Failure::new(Exit::BadData, format_args!("{name}: {error}"))
+    let exit = if error.is_incomplete() { Exit::Incomplete } else { Exit::BadData };
+    Failure::new(exit, format_args!("{name}: {error}"))
 }

@@ -7,7 +7,7 @@ use crate::coverage::{Coverage, Rule};
 use crate::violation::{RESOURCES_ARE_BOUNDED, Violation};
 use crate::world::World;
 use crate::world::machine::Machine;
-use quorate_runtime::SMALL_REQUEST;
+use quorate_runtime::{RoleName, SMALL_REQUEST};
 use std::collections::BTreeMap;
 
 /// The reasons for which a case is not judged.
@@ -41,7 +41,15 @@ impl MemoryShares {
         let before = self.logs.insert(process.incarnation, memory.log()).unwrap_or(0);
         if memory.log() > before + WITHOUT_COMMANDS {
             // A follower also has room for the unapplied entries of its leader.
-            let room = budget.log + budget.unapplied;
+            let mut room = budget.log + budget.unapplied;
+            if before > room && awaits_first_commit(machine) {
+                // A snapshot can only drop committed entries. While those take less than half of the
+                // share, a follower must accept all that its new leader has inherited, because that
+                // leader commits nothing before its no-op.
+                let others = self.logs.iter().filter(|(id, _)| **id != process.incarnation);
+                let inherited = others.map(|(_, bytes)| *bytes).max().unwrap_or(0);
+                room = room.max(budget.log / 2 + inherited);
+            }
             check_share(machine, "a log that still takes commands", before, room)?;
         }
         check_share(machine, "forwarded requests", memory.forwarded.used(), budget.requests)?;
@@ -52,6 +60,14 @@ impl MemoryShares {
         check_share(machine, "requests", requests.used(), room)?;
         check_share(machine, "buffered input", input as u64, room + CHUNK)
     }
+}
+
+/// Returns whether a server is a follower that knows of no committed entry of its term.
+fn awaits_first_commit(machine: &Machine) -> bool {
+    let Some(status) = machine.status() else { return false };
+    let own_term = status.log_terms.iter().find(|entries| entries.term == status.term);
+    status.role == RoleName::Follower
+        && own_term.is_none_or(|entries| status.commit_index < entries.first_index)
 }
 
 /// Counts a whole run as one case.

@@ -161,6 +161,8 @@ impl Thresholds {
             // A follower catches up only if it gets entries faster than clients add them.
             parameters.batch = batch as usize;
             parameters.window = (16 * plan.clients.max(1)).div_ceil(parameters.batch);
+            // A leader sends a whole window at once, and a full mailbox drops the rest.
+            limits.peer_mailbox = limits.peer_mailbox.max(parameters.window);
         }
         self.pipeline = chooser.size("pipeline", 1.0, 5.0);
         self.max_output = chooser.size("unread bytes", 10.0, 100e3);

@@ -59,6 +59,16 @@ fn the_first_seeds_keep_their_promises() {
     assert!(violations.is_empty(), "{violations:?}");
 }
 
+/// In the first, a follower must take the entries that its new leader has inherited, although its
+/// log is full. The second draws a long window and a short mailbox.
+#[test]
+fn seeds_with_rare_settings_keep_their_promises() {
+    for seed in [27_163_145, 164_000_126] {
+        let violation = run(Plan::new(seed, &Choices::default())).violation;
+        assert!(violation.is_none(), "{seed}: {violation:?}");
+    }
+}
+
 /// Returns the digests of a run that writes and reads a value, with this share for requests.
 fn digests_of(value: &str, share: u64) -> Digests {
     let (mut simulation, leader) = started(Plan { clients: 0, ..calm_plan() });

@@ -11,7 +11,7 @@ use crate::cli::shell::invocation::{IN_A_CLONE, WITHOUT_ALIAS};
 use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::shown;
 use std::env;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// `PATH=DIGEST` for each source file of the compiled core, separated by semicolons. A command that
 /// was built from its published package knows none.
@@ -31,15 +31,13 @@ pub(crate) fn compare(
     line: &CommandLine,
     on_difference: OnDifference,
 ) -> Result<(), Failure> {
-    let Ok(directory) = env::current_dir() else { return Ok(()) };
-    let mut folders = directory.ancestors().enumerate();
-    let Some((depth, clone)) = folders.find(|(_, folder)| is_clone(folder)) else { return Ok(()) };
-    let Some(difference) = difference(clone) else { return Ok(()) };
+    let Some((depth, clone)) = surrounding_clone() else { return Ok(()) };
+    let Some(difference) = difference(&clone) else { return Ok(()) };
 
     let message = format!(
         "this command checks the core that it was built with, and {difference}; to check the core \
          in {}, try {}{}",
-        shown(clone),
+        shown(&clone),
         remedy(rebuild, depth),
         line.arguments()
     );
@@ -49,6 +47,13 @@ pub(crate) fn compare(
         return Ok(());
     }
     Err(Failure::usage(message))
+}
+
+/// Returns the root of the clone around the working directory, and how many folders it is above.
+pub(crate) fn surrounding_clone() -> Option<(usize, PathBuf)> {
+    let directory = env::current_dir().ok()?;
+    let (depth, clone) = directory.ancestors().enumerate().find(|(_, folder)| is_clone(folder))?;
+    Some((depth, clone.to_owned()))
 }
 
 /// Returns the form of `rebuild` that works `depth` folders below the root of the clone.

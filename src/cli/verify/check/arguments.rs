@@ -32,7 +32,7 @@ pub(crate) const ENGINES: [(&str, Engine); 6] = [
 /// Explore every interleaving of a small cluster
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct CheckArguments {
-    /// Model from `quorate list` [default: a quick inductive check, then standard]
+    /// Model from `quorate list` [default: standard]
     #[arg(value_name = "MODEL", value_parser = model(), hide_possible_values = true)]
     name: Option<&'static str>,
     #[command(flatten)]
@@ -219,15 +219,6 @@ impl CheckArguments {
     /// Returns the options that override the bounds, as they were given.
     pub(crate) fn changes(&self) -> String {
         self.changes.words()
-    }
-
-    /// Returns whether an inductive check precedes the search. It finds many bugs within a second.
-    pub(crate) fn begins_with_induction(&self) -> bool {
-        let is_default = self.name.is_none() && self.property.is_none() && !self.plain;
-        let is_default = is_default && !self.formulas && self.changes.is_empty();
-        let is_default = is_default && !self.invariants.is_given();
-        let is_default = is_default && !self.continues && !self.export.is_wanted();
-        is_default && self.save.is_none() && self.format == Format::Human
     }
 
     /// Returns the number of processes that share this machine.

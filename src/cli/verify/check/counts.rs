@@ -1,15 +1,22 @@
 //! `quorate check --update-counts`: records a model's counts in the source tree.
 
+use crate::cli::shell::compiled_core::surrounding_clone;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::note;
 use crate::cli::verify::check::finished::Finished;
 use quorate_models::{Engine, count_line, covering_line, product_lines, sets_line};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-/// Returns the file of recorded counts, in the source tree that this command was built from.
-fn file() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("models/checker/counts.txt")
+/// The file of recorded counts, from the root of a clone.
+const FILE: &str = "models/checker/counts.txt";
+
+/// Returns that file in the clone around the working directory.
+pub(super) fn file() -> Result<PathBuf, Failure> {
+    let (_, clone) = surrounding_clone().ok_or_else(|| {
+        Failure::usage("--update-counts; expected it in a clone of quorate; run the command there")
+    })?;
+    Ok(clone.join(FILE))
 }
 
 /// Returns the lines that record the counts of a complete search.
@@ -31,7 +38,7 @@ fn lines(finished: &Finished<'_>) -> Vec<String> {
 
 /// Records the counts of a complete search.
 pub(crate) fn record(finished: &Finished<'_>) -> Result<(), Failure> {
-    let file = file();
+    let file = file()?;
     let text = quorate_text::read(&file, 1 << 20).map_err(|error| {
         let message = format!("{}: {error}; expected the source tree of quorate", file.display());
         Failure::new(Exit::NoInput, message)
@@ -54,7 +61,7 @@ fn with_line(text: &str, new: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{file, with_line};
+    use super::with_line;
     use quorate_models::{Mode, NAMED, count_line, covering_line, product_lines, sets_line};
 
     #[test]
@@ -67,7 +74,7 @@ mod tests {
 
     #[test]
     fn recorded_counts_stay_as_they_are() {
-        let text = std::fs::read_to_string(file()).expect("the records are in the source tree");
+        let text = include_str!("../../../../models/checker/counts.txt");
         for model in NAMED {
             let mode = model.bounds.mode(Mode::Fast);
             let mut lines = vec![
@@ -78,7 +85,7 @@ mod tests {
             let product = model.recorded_product().map(|counts| product_lines(model.name, counts));
             lines.extend(product.into_iter().flatten().map(Some));
             assert!(lines.iter().any(Option::is_some), "{} has no recorded count", model.name);
-            lines.iter().flatten().for_each(|line| assert_eq!(with_line(&text, line), text));
+            lines.iter().flatten().for_each(|line| assert_eq!(with_line(text, line), text));
         }
     }
 }

@@ -22,7 +22,7 @@ impl Finished<'_> {
     pub(super) fn next_commands(&self) -> Vec<String> {
         match (&self.outcome.report.verdict, &self.arguments.save) {
             (Verdict::CountChanged(_), _) => vec![gate()],
-            (Verdict::Exhausted, _) => Vec::from_iter(self.after_complete_search()),
+            (Verdict::Exhausted, _) => self.after_complete_search(),
             (Verdict::Violated(_), Some(file)) => vec![page::explore_command(file)],
             (Verdict::Violated(_), None) => {
                 let save = self.line.with("--save", COUNTEREXAMPLE).to_string();
@@ -59,15 +59,15 @@ impl Finished<'_> {
         commands
     }
 
-    fn after_complete_search(&self) -> Option<String> {
+    fn after_complete_search(&self) -> Vec<String> {
         if self.gap().is_some() {
             return self.without_gap();
         }
         // Which bounds would make a premise true is unknown. Many need a second leader.
         if self.custom.has_untested_formula() {
-            return self.with_second_leader().map(|line| line.to_string());
+            return Vec::from_iter(self.with_second_leader().map(|line| line.to_string()));
         }
-        Some(self.after_pass())
+        vec![self.after_pass()]
     }
 
     /// Suggests a check with runs that this one lacks.
@@ -78,13 +78,16 @@ impl Finished<'_> {
 
         let index =
             NAMED.iter().position(|model| model.name == self.resolved.model.name).unwrap_or(0);
-        // The product search checks no formulas, and no exact one finishes its models.
-        let suits = |model: &&Named| self.custom.is_empty() || !model.uses_product_by_default();
+        // The product search checks no formulas or added faults, and no exact one finishes its models.
+        let needs_exact =
+            !self.custom.is_empty() || !self.checked_bounds().added_faults().is_empty();
+        let suits = |model: &&Named| !needs_exact || !model.uses_product_by_default();
         let Some(next) = NAMED[index + 1..].iter().find(suits) else {
             return format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}");
         };
         let files = self.arguments.invariants.option();
-        let mut command = format!("{QUORATE} check {}{files}", next.name);
+        let faults = self.arguments.changes.added_faults().words();
+        let mut command = format!("{QUORATE} check {}{faults}{files}", next.name);
         // The other formulas of the file may not suit that model.
         if let Some(property) = self.arguments.property.filter(|name| self.custom.contains(name)) {
             command += &format!(" --property {property}");

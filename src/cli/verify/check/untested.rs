@@ -1,17 +1,13 @@
 //! Says what a finished search has never tested, and names a check that tests it.
 //!
 //! **Exit code 0 means that all that the user has named was checked.** That includes the subject of
-//! a selected property, and each budget on the command line. A budget that comes from the model may
+//! a selected property, and each bound on the command line. A bound that comes from the model may
 //! stay unused, because the user may have set another bound to leave that feature out.
 
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::verify::check::finished::Finished;
-use quorate_cluster::ActionKind;
-use quorate_models::{Bounds, NAMED};
+use quorate_models::{BOUNDS, Bounds, NAMED, UnusedBound, Verdict};
 use quorate_specification::Subject;
-
-/// The length of a log with the no-op of its leader, and one more entry.
-const NO_OP_AND_ENTRY: u64 = 2;
 
 impl Finished<'_> {
     /// Returns what a complete search has not tested, as a clause that can follow "but".
@@ -19,9 +15,19 @@ impl Finished<'_> {
         if let Some(subject) = self.missing_subject() {
             return Some(subject.absence.to_owned());
         }
-        let unused = self.resolved.unused_budgets(&self.outcome.report);
-        let flags = Vec::from_iter(unused.iter().map(|(_, budget)| format!("--{}", budget.flag)));
-        (!flags.is_empty()).then(|| format!("{} went unused", flags.join(" and ")))
+        let in_words = |unused: &UnusedBound| match unused.usable {
+            Some(1..) => format!("no run uses all of --{}", unused.flag),
+            Some(0) | None => format!("--{} went unused", unused.flag),
+        };
+        let clauses = Vec::from_iter(self.outcome.unused_bounds.iter().map(in_words));
+        (!clauses.is_empty()).then(|| clauses.join(", and "))
+    }
+
+    /// Returns the warning of a pass without a leader. Only a formula of the user can pass so.
+    pub(super) fn warning(&self) -> Option<&'static str> {
+        let is_complete = matches!(self.outcome.report.verdict, Verdict::Exhausted);
+        let has_leader = Subject::LEADER.is_met(&self.outcome.goals_met());
+        (is_complete && !has_leader).then_some(Subject::LEADER.absence)
     }
 
     /// Returns the subject of the selected built-in properties, if the search has never met it.
@@ -29,50 +35,44 @@ impl Finished<'_> {
         self.custom.missing_subject(self.arguments.property, &self.outcome.goals_met())
     }
 
-    /// Returns a check that closes the [gap](Self::gap) of this one, which must have one.
-    pub(super) fn without_gap(&self) -> Option<String> {
+    /// Returns checks without the [gap](Self::gap) of this one, which must have one.
+    pub(super) fn without_gap(&self) -> Vec<String> {
         let subject = self.missing_subject();
         if let Some(subject) = subject.filter(|subject| *subject != Subject::LEADER) {
-            let property = self.arguments.property?;
-            let model = smallest_model_with(subject)?;
-            return Some(format!("{QUORATE} check {model} --property {property}"));
+            let faults = self.arguments.changes.added_faults().words();
+            let check = |(model, property)| {
+                format!("{QUORATE} check {model}{faults} --property {property}")
+            };
+            return Vec::from_iter(
+                smallest_model_with(subject).zip(self.arguments.property).map(check),
+            );
         }
 
-        let unused = self.resolved.unused_budgets(&self.outcome.report);
+        let unused = &self.outcome.unused_bounds;
         // The command keeps its other options, such as `--refinement yes`, which the property may need.
         let bounds = self.checked_bounds();
         let with_leader = Bounds { elections: bounds.elections.max(1), ..bounds };
-        let raised = unused.iter().fold(with_leader, |bounds, (kind, _)| with_room(bounds, *kind));
-        if let Some(line) = self.with_bounds(&raised) {
-            return Some(line.to_string());
+        let raised = unused.iter().fold(with_leader, |bounds, unused| unused.make_room(bounds));
+        let is_permitted =
+            BOUNDS.iter().all(|bound| bound.parse(&mut { raised }, &bound.show(&raised)).is_ok());
+        let mut lines = Vec::from_iter(self.with_bounds(&raised).filter(|_| is_permitted));
+
+        // A bound may stand for "no limit". Or an edited core or a new fault needs something else,
+        // so that only the rest can be checked.
+        let is_partly_used = unused.iter().any(|unused| unused.usable.is_some_and(|most| most > 0));
+        if subject.is_none() && (lines.is_empty() || is_partly_used) {
+            let mut lowered = self.line.clone();
+            for UnusedBound { flag, usable, .. } in unused {
+                let option = format!("--{flag}");
+                lowered = match usable {
+                    Some(most) => lowered.with(&option, &most.to_string()),
+                    None => lowered.without(&option),
+                };
+            }
+            lines.push(lowered);
         }
-
-        if subject.is_some() {
-            return None;
-        }
-
-        // An edited core or a new fault needs something else, so only the rest can be checked.
-        let flags = unused.iter().map(|(_, budget)| format!("--{}", budget.flag));
-        Some(flags.fold(self.line.clone(), |line, flag| line.with(&flag, "0")).to_string())
+        lines.iter().map(ToString::to_string).collect()
     }
-}
-
-/// Raises the bounds of a cluster with a leader, so that an action of this kind can take effect.
-fn with_room(mut bounds: Bounds, kind: ActionKind) -> Bounds {
-    let appends_entry = [ActionKind::Propose, ActionKind::Change].contains(&kind);
-    let needs_other_voter = [ActionKind::Transfer, ActionKind::Duplicate].contains(&kind);
-
-    if appends_entry {
-        bounds.max_log = bounds.max_log.max(NO_OP_AND_ENTRY);
-    }
-    if needs_other_voter || kind == ActionKind::Change {
-        bounds.servers = bounds.servers.max(2);
-    }
-    if needs_other_voter && bounds.setup().voters == 1 {
-        bounds.voters = 2;
-        bounds.servers = bounds.servers.max(2 + bounds.learners);
-    }
-    bounds
 }
 
 /// Returns the name of the smallest model that must reach a subject.
@@ -87,5 +87,17 @@ fn a_named_model_meets_the_subject_of_each_property() {
         if let Some(subject) = quorate_specification::subject_of(property) {
             assert!(smallest_model_with(subject).is_some(), "{property}");
         }
+    }
+}
+
+#[test]
+fn each_named_model_must_elect_a_leader() {
+    // Each of these goals needs a leader, so a pass of the model has one.
+    let needs_leader = |goal: &&str| {
+        let goal = quorate_specification::reachability::find(goal).expect("a goal");
+        goal.name.contains("leader") || goal.chapter != "elections"
+    };
+    for model in quorate_models::NAMED {
+        assert!(model.required.iter().any(needs_leader), "{}", model.name);
     }
 }

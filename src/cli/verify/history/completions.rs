@@ -87,11 +87,10 @@ fn is_result(invocation: &Event<'_>, completion: &Event<'_>, argument: Option<&E
 }
 
 pub(super) fn is_nil_or_status(value: &Edn<'_>) -> bool {
-    match value {
-        Edn::Nil => true,
-        Edn::Str(word) | Edn::Key(word) | Edn::Atom(word) => {
-            STATUSES.iter().any(|status| word.eq_ignore_ascii_case(status))
-        }
-        _ => false,
-    }
+    *value == Edn::Nil || is_status(value)
+}
+
+pub(super) fn is_status(value: &Edn<'_>) -> bool {
+    let (Edn::Str(word) | Edn::Key(word) | Edn::Atom(word)) = value else { return false };
+    STATUSES.iter().any(|status| word.eq_ignore_ascii_case(status))
 }

@@ -1,11 +1,11 @@
 //! Refuses the `ok` line of a `cas` whose value may say that the store did not swap.
 //!
 //! `ok` means that an operation took effect. Some clients also write it for a `cas` that has answered
-//! `false`. But `false` can also be a previous value, or any field of a response, so the check does
-//! not interpret it.
+//! `false`, `0` or an error. But such a value can also be a previous value, or any field of a
+//! response, so the check does not interpret it: **it accepts only the answers that mean success.**
 
 use super::arguments::Completions;
-use super::completions::updates;
+use super::completions::{is_status, updates};
 use super::edn::Edn;
 use super::notation::{Event, LineError};
 use super::operations::{Keys, Kind, key_and_value, pair, place_of_keys};
@@ -24,15 +24,23 @@ pub(super) fn must_be_logged_as_failures(
             continue;
         }
 
-        let Ok((_, Some(argument))) = key_and_value(invocation, place) else { continue };
+        let Ok((_, argument)) = key_and_value(invocation, place) else { continue };
         let Some(answer) = answer(invocation, completion, place) else { continue };
-        if may_say_no(answer, argument, completions) {
-            let reason = format!(
-                "a cas with the type ok and the answer {answer}; expected the type fail if it was \
-                 refused, or else its [OLD NEW]"
-            );
-            return Err(LineError { line: completion.line, reason });
-        }
+        let argument = argument.unwrap_or(&Edn::Nil);
+        let is_result = completions == Completions::Results;
+
+        let remedy = if has_unexplained_false(answer, argument, is_result) {
+            ""
+        } else if !is_result && !means_success(answer) {
+            "; if each cas with the type ok has swapped, add --results"
+        } else {
+            continue;
+        };
+        let reason = format!(
+            "a cas with the type ok and the answer {answer}; expected the type fail if it was \
+             refused, or else its [OLD NEW]{remedy}"
+        );
+        return Err(LineError { line: completion.line, reason });
     }
     Ok(())
 }
@@ -49,25 +57,46 @@ fn answer<'a>(
     }
 }
 
-/// Returns whether an answer has a `false` that does not just repeat the argument.
-fn may_say_no(answer: &Edn<'_>, argument: &Edn<'_>, completions: Completions) -> bool {
-    let is_old_or_new = pair(argument).is_some_and(|(old, new)| answer == old || answer == new);
-    let repeats_argument = match answer {
-        // Only `--results` says that a list may be something else.
-        Edn::List(_) => completions != Completions::Results || answer == argument || is_old_or_new,
-        Edn::Map(_) | Edn::Tagged(..) => is_old_or_new,
-        _ => false,
-    };
-    !repeats_argument && has_false(answer)
+/// Returns whether an answer is nil, a pair, a revision, or has a status.
+fn means_success(answer: &Edn<'_>) -> bool {
+    *answer == Edn::Nil || pair(answer).is_some() || is_positive(answer) || has(answer, is_status)
 }
 
-/// Returns whether a value is or contains `false`, in any case and also as a string or a keyword.
-fn has_false(value: &Edn<'_>) -> bool {
+fn is_positive(value: &Edn<'_>) -> bool {
+    let Edn::Atom(text) = value else { return false };
+    // EDN marks numbers of any precision with a suffix.
+    let number = text.trim_end_matches(['N', 'M']).parse::<f64>();
+    number.is_ok_and(|number| number.is_finite() && number > 0.0)
+}
+
+/// Returns whether an answer has a `false` that is no part of the argument.
+fn has_unexplained_false(answer: &Edn<'_>, argument: &Edn<'_>, is_result: bool) -> bool {
+    let (old, new) = pair(argument).unwrap_or((&Edn::Nil, &Edn::Nil));
+    // A result may be the value before or after the swap. A bare `false` may also be the outcome.
+    if is_result && (answer == old || answer == new) && !is_false(answer) {
+        return false;
+    }
+
+    let Some((first, second)) = pair(answer) else { return has(answer, is_false) };
+    let is_unexplained = |(part, invoked): (&Edn<'_>, &Edn<'_>)| {
+        has(part, is_false) && part != invoked && *invoked != Edn::Nil
+    };
+    [(first, old), (second, new)].into_iter().any(is_unexplained)
+}
+
+/// Returns whether a value is `false`, in any case and also as a string or a keyword.
+fn is_false(value: &Edn<'_>) -> bool {
+    let (Edn::Str(word) | Edn::Key(word) | Edn::Atom(word)) = value else { return false };
+    word.eq_ignore_ascii_case("false")
+}
+
+/// Returns whether a value passes a test, or contains one that does. The keys of maps do not count.
+fn has(value: &Edn<'_>, test: fn(&Edn<'_>) -> bool) -> bool {
     match value {
-        Edn::Str(word) | Edn::Key(word) | Edn::Atom(word) => word.eq_ignore_ascii_case("false"),
-        Edn::List(items) => items.iter().any(has_false),
-        Edn::Map(fields) => fields.values().any(has_false),
-        Edn::Tagged(_, inner) => has_false(inner),
-        Edn::Nil | Edn::Set(_) => false,
+        Edn::List(items) => items.iter().any(|item| has(item, test)),
+        Edn::Set(items) => items.iter().any(|item| has(item, test)),
+        Edn::Map(fields) => fields.values().any(|field| has(field, test)),
+        Edn::Tagged(_, inner) => has(inner, test),
+        Edn::Nil | Edn::Str(_) | Edn::Key(_) | Edn::Atom(_) => test(value),
     }
 }

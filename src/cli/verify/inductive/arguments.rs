@@ -39,21 +39,6 @@ pub(crate) struct InductiveArguments {
 }
 
 impl InductiveArguments {
-    /// Returns the default arguments.
-    pub(crate) fn new(threads: usize) -> InductiveArguments {
-        InductiveArguments {
-            servers: 3,
-            terms: 3,
-            logs: 3,
-            seed: 1,
-            states: States::Random(10_000),
-            without: None,
-            only: None,
-            threads,
-            format: Format::Human,
-        }
-    }
-
     pub(crate) fn plan(&self) -> Plan {
         let InductiveArguments { servers, terms, logs, seed, states, without, .. } = *self;
         Plan { servers, terms, logs, seed, states, without }

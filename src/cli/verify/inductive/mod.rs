@@ -7,19 +7,19 @@ pub(crate) mod render;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
-use crate::cli::shell::terminal::{ProgressLine, note, print, print_json};
+use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
 use arguments::InductiveArguments;
-use quorate_models::inductive::{check_one, induct, unknown_parts};
-use quorate_models::{StopReason, Stopper};
+use quorate_models::Stopper;
+use quorate_models::inductive::{check_one, induct};
 use render::{Finished, Verdict};
 use std::time::{Duration, Instant};
 
 pub(crate) fn run(arguments: &InductiveArguments, line: &CommandLine) -> Result<Exit, Failure> {
     arguments.validate_together(line)?;
     let stopper = interrupt::stopper()?;
-    let finished = execute(arguments, line.clone(), &stopper, None);
+    let finished = execute(arguments, line.clone(), &stopper);
     match arguments.format {
         Format::Human => print(&finished.text())?,
         Format::Json => print_json(&finished.json())?,
@@ -31,38 +31,11 @@ pub(crate) fn run(arguments: &InductiveArguments, line: &CommandLine) -> Result<
     })
 }
 
-/// Runs the default inductive check before a search. Returns `false` if it has reported a
-/// violation, which makes the search pointless.
-pub(crate) fn precede(
-    threads: usize,
-    limit: Option<Duration>,
-    stopper: &Stopper,
-) -> Result<bool, Failure> {
-    // Blank values of unknown fields may cause a violation that no run has.
-    let unknown = unknown_parts();
-    if !unknown.is_empty() {
-        unknown.iter().for_each(|why| note(&format!("inductive: INCOMPLETE: {why}")));
-        return Ok(true);
-    }
-
-    let line = CommandLine(vec!["inductive".into()]);
-    let arguments = InductiveArguments::new(threads);
-    let finished = execute(&arguments, line, stopper, limit);
-    let is_kept = finished.verdict() != Verdict::Violated;
-    if is_kept {
-        note(&finished.in_short());
-    } else {
-        print(&finished.text())?;
-    }
-    Ok(is_kept)
-}
-
-/// Takes steps from all states of a plan, until a stopper or a time limit ends the work.
+/// Takes steps from all states of a plan, until a stopper ends the work.
 fn execute<'a>(
     arguments: &'a InductiveArguments,
     line: CommandLine,
     stopper: &Stopper,
-    limit: Option<Duration>,
 ) -> Finished<'a> {
     let (plan, begun) = (arguments.plan(), Instant::now());
     let outcome = match arguments.only {
@@ -71,9 +44,6 @@ fn execute<'a>(
             let mut progress_line = ProgressLine::new();
             let mut show = |states, _| {
                 let elapsed = begun.elapsed();
-                if let Some(limit) = limit.filter(|limit| elapsed >= *limit) {
-                    stopper.stop(StopReason::Time(limit));
-                }
                 progress_line.show(elapsed, || progress(elapsed, states, plan.count()));
             };
             let outcome = induct(&plan, arguments.threads, stopper, &mut show);

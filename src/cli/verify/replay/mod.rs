@@ -28,7 +28,7 @@ pub(crate) fn run(arguments: &ReplayArguments, command: &CommandLine) -> Result<
     let file = &arguments.file;
     arguments.export.check()?;
     let text = arguments.invariants.put_into(read(file, "replay")?)?;
-    let fail = |error| Failure::new(Exit::BadData, format_args!("{}: {error}", file.display()));
+    let fail = |error| page::invalid(&file.display().to_string(), &error);
     let scenario = Scenario::parse(&text).map_err(fail)?;
     let run = replay(&scenario).map_err(fail)?;
 

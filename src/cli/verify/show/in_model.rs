@@ -14,9 +14,8 @@ use quorate_specification::Goal;
 const NEAREST_STATES: u64 = 250_000;
 
 pub(super) fn search(question: &Question<'_>, space: Space) -> Result<Answer, Failure> {
-    let Question { arguments, line, .. } = *question;
+    let arguments = question.arguments;
     memory::must_suffice(arguments.threads)?;
-    arguments.changes.warn_of_excess_voters(&space.bounds, line);
     let after = question.start.as_ref().map(|start| format!(" after {}", start.name));
     question.announce(&format!("the model {}{}", space.in_words(), after.unwrap_or_default()));
 

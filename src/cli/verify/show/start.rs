@@ -1,6 +1,7 @@
 //! The end of the scenario of `--from`, where a search begins, and the faults that last there.
 
 use crate::cli::input::stories;
+use crate::cli::report::page;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
@@ -40,11 +41,11 @@ impl Start {
         let name = file.display().to_string();
 
         let refuse = |why: String| Failure::new(Exit::BadData, format!("{name}: {why}"));
-        let (mut scenario, mut run) = play(&text).map_err(refuse)?;
+        let (mut scenario, mut run) = play(&text, &name)?;
         let beginning = run.without_schedule(&text);
         if let Some(beginning) = &beginning {
             text.clone_from(beginning);
-            (scenario, run) = play(&text).map_err(refuse)?;
+            (scenario, run) = play(&text, &name)?;
         }
         must_be_able_to_continue(&scenario, &run, &name).map_err(refuse)?;
         if beginning.is_some() {
@@ -117,9 +118,9 @@ impl Start {
 }
 
 /// Parses and runs a scenario.
-fn play(text: &str) -> Result<(Scenario, Replay), String> {
-    let scenario = Scenario::parse(text).map_err(|error| error.to_string())?;
-    let run = replay(&scenario).map_err(|error| error.to_string())?;
+fn play(text: &str, name: &str) -> Result<(Scenario, Replay), Failure> {
+    let scenario = Scenario::parse(text).map_err(|error| page::invalid(name, &error))?;
+    let run = replay(&scenario).map_err(|error| page::invalid(name, &error))?;
     Ok((scenario, run))
 }
 

@@ -40,8 +40,8 @@ const EXAMPLE: &str = "src/text/examples/patched.rs";
 /// The example of the recipe for a new message. The whole command must compile with it.
 pub(super) const RECIPE: &str = "commit_index_in_votes";
 
-/// The example of the recipe for a new fault. The step `questions` runs it.
-const FAULT: &str = "models/faults/lost_vote.patch";
+/// The examples of the recipe for a new fault. The step `questions` runs them.
+const FAULTS: [&str; 2] = ["models/faults/lost_vote.patch", "models/faults/misdelivery.patch"];
 
 /// The folder of the package with the command `quorate`.
 const COMMAND: &str = ".";
@@ -62,7 +62,9 @@ fn check_all() -> Result<Tally, String> {
         copy_build(&target.join("clippy").join("debug"), &build.join("debug"))?;
     }
     let mut patches = read_with_variants()?;
-    patches.push(patch::read(&root.join(FAULT))?);
+    for fault in FAULTS {
+        patches.push(patch::read(&root.join(fault))?);
+    }
     let mut by_packages: BTreeMap<_, Vec<&Patch>> = BTreeMap::new();
     for patch in &patches {
         by_packages.entry((packages(&root, patch)?, &patch.base)).or_default().push(patch);
@@ -171,8 +173,10 @@ fn cargo_check(tree: &Tree, build: &Path, packages: &BTreeSet<PathBuf>) -> Resul
 
 #[test]
 fn a_new_fault_needs_no_edit_of_the_fast_mode_and_no_wildcard() {
-    let text = fs::read_to_string(workspace_root().join(FAULT)).unwrap();
-    assert!(text.contains("+++ b/models/cluster/action_kind.rs"));
-    assert!(!text.contains("+++ b/models/checker/fast/"));
-    assert!(!text.lines().any(|line| line.starts_with('+') && line.contains("_ =>")));
+    for fault in FAULTS {
+        let text = fs::read_to_string(workspace_root().join(fault)).unwrap();
+        assert!(text.contains("+++ b/models/cluster/action_kind.rs"));
+        assert!(!text.contains("+++ b/models/checker/fast/"));
+        assert!(!text.lines().any(|line| line.starts_with('+') && line.contains("_ =>")));
+    }
 }
