@@ -138,9 +138,9 @@ fn state(fields: &Fields<'_>, header: &mut Header) -> Result<State, Refusal> {
     let declared = declared.map(|declared| declared.map(Box::new));
     let in_snapshot = match &fields.snapshot {
         Some(snapshot)
-            if header.changes == Changes::OnAppend && !snapshot.configuration.is_blank() =>
+            if header.changes == Changes::OnAppend && !snapshot.configuration.is_empty() =>
         {
-            Some(header.members(&snapshot.configuration)?.map(Box::new))
+            Some(header.members_in_snapshot(&snapshot.configuration)?.map(Box::new))
         }
         _ => None,
     };

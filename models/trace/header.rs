@@ -8,6 +8,7 @@ use crate::logs::Entry;
 use crate::refusal::Refusal;
 use quorate_cluster::cold_sort;
 use quorate_core::{Configuration, Index, ServerId, ServerSet};
+use serde_json::json;
 use std::collections::BTreeSet;
 
 const EXAMPLE: &str = r#"{"format":"raft-trace","version":1,"voters":["a","b","c"]}"#;
@@ -135,7 +136,9 @@ impl Header {
             .map_err(|_| fields.voters.refused("voters", "a list with at least one name"))?;
         let voters = ids(voters).collect();
         let entries = Vec::new();
-        let cluster = fields.cluster.name().filter(|name| !name.is_empty()).map(String::from);
+        let cluster = (!fields.cluster.is_blank()).then(|| {
+            fields.cluster.name().map_or_else(|| fields.cluster.to_string(), String::from)
+        });
         let mut header =
             Header { changes, cluster, names, voters, configuration, entries, ignored };
         header.entries = header.entries(&fields, Index::ZERO)?;
@@ -154,8 +157,12 @@ impl Header {
         }
         header.expect_initial_voters(&fields.configuration);
 
+        // A copy reads the field, so that its learners do not join the trace.
         let field = &fields.configuration;
-        if changes != Changes::Never && !field.is_blank() && !header.has_initial_voters(field) {
+        if changes != Changes::Never
+            && !field.is_blank()
+            && !header.clone().has_initial_voters(field)
+        {
             return Err(
                 field.refused("configuration", "the voters of this header, or no such field")
             );
@@ -318,6 +325,23 @@ impl Header {
         self.voters.extend(voters.iter().chain(outgoing.iter()));
         let sets = (!voters.is_empty()).then_some((voters, outgoing, learners));
         sets.map(Configuration::try_from).transpose().map_err(|_| too_large())
+    }
+
+    /// Reads the configuration of a snapshot, which may be a bare list of voters. No quorum is taken
+    /// from it, so its other fields raise no doubt.
+    pub(crate) fn members_in_snapshot(
+        &mut self,
+        field: &Field<'_>,
+    ) -> Result<Option<Configuration>, Refusal> {
+        if field.is_blank() {
+            return Ok(None);
+        }
+        let listed =
+            field.names().map(|voters| Field::Other(Box::new(json!({ "voters": voters }))));
+        let doubts = self.ignored.in_configurations.clone();
+        let members = self.members(listed.as_ref().unwrap_or(field));
+        self.ignored.in_configurations = doubts;
+        members
     }
 
     pub(crate) fn name(&self, server: ServerId) -> &str {

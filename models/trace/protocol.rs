@@ -107,6 +107,8 @@ pub(crate) struct Protocol {
     changes: Changes,
     /// The initial configuration.
     configuration: Configuration,
+    /// The last index of the entries of the header.
+    bootstrap: Index,
     /// The durable term and log of each server.
     servers: Vec<(Term, Log)>,
     terms: BTreeMap<Term, Facts>,
@@ -125,6 +127,7 @@ impl Protocol {
         let log = logs.extend(Log::default(), &header.entries);
         let term = header.entries.last().map_or(Term::ZERO, |entry| entry.term);
         Protocol {
+            bootstrap: logs.last_index(log),
             fates: Fates::new(logs.last_index(log)),
             logs,
             changes: header.changes,
@@ -175,8 +178,13 @@ impl Protocol {
     ) -> Result<(), Broken> {
         let index = self.logs.last_index(entries);
         let committed = self.logs.configuration(entries).unwrap_or(self.configuration);
+        let is_right = |declared: &Configuration| {
+            let equals = |other| quorum_sets(declared) == quorum_sets(other);
+            // All servers begin with the whole bootstrap, so its end is right for each part of it.
+            equals(&committed) || (index <= self.bootstrap && equals(&self.configuration))
+        };
         let has = match declared {
-            Some(declared) if quorum_sets(declared) == quorum_sets(&committed) => return Ok(()),
+            Some(declared) if is_right(declared) => return Ok(()),
             // A new server knows no voters yet.
             None if index == Index::ZERO => return Ok(()),
             Some(declared) => format!("the configuration {declared}"),

@@ -644,6 +644,9 @@ fn a_cas_that_answers_false_is_no_success() {
         0,
     );
 
+    let lock = history("[false nil]").replace("invoke cas [false", "invoke cas [nil");
+    assert_code(edn(&lock), "--results", 65);
+
     // The remedy of the message.
     let refused = history("false").replace("ok cas", "fail cas").replace("read 3", "read false");
     assert_code(edn(&refused), "", 0);

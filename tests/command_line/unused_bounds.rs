@@ -20,11 +20,12 @@ fn warnings(session: &mut Session, arguments: &str) -> Vec<String> {
 fn unused(session: &mut Session, arguments: &str) -> Vec<String> {
     let run = session.run(&format!("check {arguments} --threads 1 --format json"));
     let report: Value = serde_json::from_str(&run.stdout).expect(&run.stderr);
-    let listed = report["unchecked"].as_array().expect("a list");
+    let listed = report["invariant"]["unchecked"].as_object().into_iter().flatten();
+    let in_words =
+        |(flag, why): (_, &Value)| format!("{flag}: {}", why.as_str().expect("a reason"));
+    let listed = Vec::from_iter(listed.map(in_words));
     assert_eq!(run.code, Some(if listed.is_empty() { 0 } else { 2 }), "{arguments}");
-
-    let text = |value: &Value| value.as_str().expect("a text").to_owned();
-    listed.iter().map(|one| format!("{}: {}", text(&one["property"]), text(&one["why"]))).collect()
+    listed
 }
 
 #[test]
@@ -47,6 +48,10 @@ fn only_a_bound_that_no_run_reaches_is_no_pass() {
         ("--elections 2", None),
         ("--changes 1", None),
         ("--changes 2", Some("--changes: the logs have room for only 1")),
+        (
+            "--changes 2 --elections 2 --max-term 2",
+            Some("--changes: the logs have room for only 1"),
+        ),
         ("--requested-changes joint", Some("--requested-changes: no change is requested")),
         ("--heartbeats 1 --duplicates 1", None),
         ("--heartbeats 1 --search product", None),
@@ -67,11 +72,13 @@ fn only_a_bound_that_no_run_reaches_is_no_pass() {
 }
 
 #[test]
-fn an_option_may_repeat_a_bound_of_the_model() {
+fn an_option_may_repeat_only_a_gap_that_the_model_has() {
     let mut session = Session::new("unused_repeated");
-    let line = "standard --servers 1 --crashes 0 --commands 0";
-    assert_eq!(unused(&mut session, &format!("{line} --max-term 2")), [""; 0]);
-    assert_eq!(unused(&mut session, &format!("{line} --max-term 3")).len(), 1);
+    assert_eq!(unused(&mut session, "outcomes --servers 1 --commands 2 --reads 0"), [""; 0]);
+
+    let line = "elections --servers 2 --crashes 0 --elections 1";
+    assert_eq!(unused(&mut session, line), [""; 0]);
+    assert_eq!(unused(&mut session, &format!("{line} --max-term 2")).len(), 1);
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //! happened. A few other bounds are compared with a value that no run exceeds. Spare room in a log
 //! is allowed, and so are more elections than terms: some bugs need both.
 
-use crate::{BOUNDS, Bounds, CheckOutcome, Contradiction};
+use crate::{BOUNDS, Bounds, Report, SeenTerms};
 use quorate_cluster::{ActionKind, NetworkKind};
 
 const NEVER_TAKEN: &str = "within the other bounds, no server has taken or accepted this action";
@@ -60,37 +60,69 @@ impl AskedBounds {
         })
     }
 
-    /// Returns those that a complete search has not reached.
-    pub(super) fn unused(&self, outcome: &CheckOutcome) -> Vec<UnusedBound> {
+    /// Returns those that a complete search has not reached. It may have found a larger term step.
+    pub(super) fn unused(
+        &self,
+        report: &Report,
+        terms: Option<SeenTerms>,
+        found_step: Option<u64>,
+    ) -> Vec<UnusedBound> {
         let mut unused = Vec::new();
         for (flag, kind) in self.budgets() {
-            if outcome.report.fired[kind as usize] == 0 {
+            if report.fired[kind as usize] == 0 {
                 unused.push(UnusedBound { flag, why: NEVER_TAKEN.to_owned(), usable: Some(0) });
             }
         }
 
-        // An option that repeats a bound of the model asks for no more than that model does.
-        for flag in changed(&self.original, &self.given) {
-            if self.flags.contains(&flag) && unused.iter().all(|known| known.flag != flag) {
-                unused.extend(self.out_of_reach(flag, outcome));
+        // An option may repeat a bound that the model itself cannot reach, such as that of a command
+        // which is meant to be refused.
+        let differing = changed(&self.original, &self.given);
+        let term_step = found_step.unwrap_or(self.term_step);
+        let of_model = Reach::of(self.original, term_step);
+        let of_search = Reach::of(self.bounds, term_step).within(report, terms);
+
+        for &flag in &self.flags {
+            let is_inherited = !differing.contains(&flag) && of_model.gap(flag).is_some();
+            if !is_inherited && unused.iter().all(|known| known.flag != flag) {
+                unused.extend(of_search.gap(flag));
             }
         }
         unused
     }
+}
 
-    fn out_of_reach(&self, flag: &'static str, outcome: &CheckOutcome) -> Option<UnusedBound> {
-        let bounds = &self.bounds;
-        let found_step = outcome.contradictions.iter().find_map(Contradiction::term_step);
-        let term_step = found_step.unwrap_or(self.term_step);
-        let possible_terms = most_terms(bounds, term_step);
-        let greatest_term = match outcome.terms {
-            Some(seen) => seen.greatest,
-            None => possible_terms.saturating_mul(term_step),
-        };
+/// What no run within some bounds exceeds.
+struct Reach {
+    bounds: Bounds,
+    greatest_term: u64,
+    /// The number of terms with a leader.
+    leaders: u64,
+    has_followers: bool,
+}
+
+impl Reach {
+    /// Calculates it from the bounds alone.
+    fn of(bounds: Bounds, term_step: u64) -> Reach {
+        let leaders = most_terms(&bounds, term_step);
+        let greatest_term = leaders.saturating_mul(term_step);
+        Reach { bounds, greatest_term, leaders, has_followers: bounds.servers > 1 }
+    }
+
+    /// Narrows it to what a complete search has seen.
+    fn within(self, report: &Report, terms: Option<SeenTerms>) -> Reach {
+        let greatest_term = terms.map_or(self.greatest_term, |seen| seen.greatest);
+        let has_followers = report.fired[ActionKind::Deliver as usize] > 0;
+        Reach { greatest_term, leaders: self.leaders.min(greatest_term), has_followers, ..self }
+    }
+
+    /// Returns a bound if it is out of reach.
+    fn gap(&self, flag: &'static str) -> Option<UnusedBound> {
+        let Reach { bounds, greatest_term, leaders, has_followers } = *self;
         // The log of each leader also has its no-op.
-        let room = possible_terms.min(greatest_term).saturating_mul(bounds.max_log - 1);
-        let no_room = || (format!("the logs have room for only {room}"), Some(room));
-        let has_followers = outcome.report.fired[ActionKind::Deliver as usize] > 0;
+        let commands = leaders.saturating_mul(bounds.max_log - 1);
+        // A change follows a committed no-op, which all later leaders have too.
+        let changes = (1..=leaders.min(bounds.max_log)).map(|no_ops| bounds.max_log - no_ops).sum();
+        let no_room = |room: u64| (format!("the logs have room for only {room}"), Some(room));
 
         let (why, usable) = match flag {
             "voters" if bounds.voters > bounds.servers => {
@@ -99,8 +131,8 @@ impl AskedBounds {
             "max-term" if bounds.max_term > greatest_term => {
                 (format!("the elections reach only term {greatest_term}"), Some(greatest_term))
             }
-            "commands" if bounds.commands > room => no_room(),
-            "changes" if bounds.changes > room => no_room(),
+            "commands" if bounds.commands > commands => no_room(commands),
+            "changes" if bounds.changes > changes => no_room(changes),
             "requested-changes" if bounds.changes == 0 => {
                 ("no change is requested".to_owned(), None)
             }
@@ -120,6 +152,8 @@ impl UnusedBound {
         match self.flag {
             "max-term" => {
                 bounds.elections = bounds.elections.max(bounds.max_term);
+                // The leader of each term adds a no-op.
+                bounds.max_log = bounds.max_log.max(bounds.max_term);
                 // A single voter leads until it crashes.
                 if bounds.setup().voters == 1 {
                     bounds.crashes = bounds.crashes.max(bounds.max_term - 1);
@@ -136,10 +170,8 @@ impl UnusedBound {
         }
 
         if bounds.setup().voters < needed_voters {
-            bounds.servers = bounds.servers.max(needed_voters + bounds.learners);
-        }
-        if bounds.setup().voters < needed_voters {
             bounds.voters = needed_voters;
+            bounds.servers = bounds.servers.max(needed_voters + bounds.learners);
         }
         bounds
     }

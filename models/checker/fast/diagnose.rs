@@ -9,6 +9,7 @@ use crate::model::atomic_step::PerformedAction;
 use crate::model::explanation::{Criteria, Explanation, without_reason};
 use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
+use crate::model::term_bound::TermBound;
 use crate::{SYMMETRY, SearchStatus};
 use quorate_search::{Fingerprint, Resumable, Searchable};
 use quorate_specification::custom::Properties;
@@ -52,6 +53,10 @@ impl Resumable for FastModel {
 }
 
 impl ProtocolModel for FastModel {
+    fn terms(&self) -> &TermBound {
+        &self.steps.scope.terms
+    }
+
     fn status(&self) -> &SearchStatus {
         &self.steps.status
     }

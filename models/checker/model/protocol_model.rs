@@ -4,6 +4,7 @@ use crate::SearchStatus;
 use crate::model::atomic_step::PerformedAction;
 use crate::model::recoveries::TestedServers;
 use crate::model::status::Notes;
+use crate::model::term_bound::TermBound;
 use quorate_cluster::Action;
 use quorate_search::{Fingerprint, Resumable};
 use quorate_specification::Violation;
@@ -18,6 +19,9 @@ pub(crate) type ViolatingPath = (Violation, Vec<Action>);
 pub(crate) trait ProtocolModel: Resumable + Model<State: Hash> {
     /// Returns the status of the search.
     fn status(&self) -> &SearchStatus;
+
+    /// Returns the bound on terms, which notes the terms of the search.
+    fn terms(&self) -> &TermBound;
 
     /// Returns the sets of servers from which recovery was tested, if it was.
     fn recoveries(&self) -> Option<&TestedServers>;
@@ -53,7 +57,8 @@ pub(crate) fn notes(model: &impl ProtocolModel) -> Vec<u8> {
     let of_formula = |formula: &Defined| (formula.premises(), formula.seen());
     let of_formulas: Vec<(u64, u64)> = model.custom().formulas().map(of_formula).collect();
     let mut bytes = beginning_of_notes(model.custom());
-    let numbers = postcard::to_allocvec(&(model.status().notes(), of_formulas));
+    let numbers =
+        postcard::to_allocvec(&(model.status().notes(), model.terms().notes(), of_formulas));
     bytes.extend(numbers.expect("numbers can be encoded"));
 
     if let Some(recoveries) = model.recoveries() {
@@ -66,11 +71,12 @@ pub(crate) fn notes(model: &impl ProtocolModel) -> Vec<u8> {
 /// Adds the notes of another process. Returns whether they are valid.
 pub(crate) fn restore_notes(model: &impl ProtocolModel, bytes: &[u8]) -> bool {
     let numbers = bytes.strip_prefix(&beginning_of_notes(model.custom())[..]);
-    let decoded = numbers.map(postcard::take_from_bytes::<(Notes, Vec<(u64, u64)>)>);
-    let Some(Ok(((notes, of_formulas), rest))) = decoded else { return false };
+    let decoded = numbers.map(postcard::take_from_bytes::<(Notes, [u64; 2], Vec<(u64, u64)>)>);
+    let Some(Ok(((notes, terms, of_formulas), rest))) = decoded else { return false };
     let (reached, []) = rest.as_chunks() else { return false };
 
     model.status().add_notes(&notes);
+    model.terms().add_notes(terms);
     for (formula, (premises, seen)) in model.custom().formulas().zip(of_formulas) {
         formula.note_premises(premises);
         formula.note_seen(seen);

@@ -98,7 +98,18 @@ impl TermBound {
         }
     }
 
-    /// Returns the terms that this process has noted.
+    /// Returns what this process has noted, for a checkpoint or for another process.
+    pub(crate) fn notes(&self) -> [u64; 2] {
+        [&self.greatest_entered, &self.greatest_led].map(|term| term.load(Ordering::Relaxed))
+    }
+
+    /// Adds the notes of another process.
+    pub(crate) fn add_notes(&self, [entered, led]: [u64; 2]) {
+        self.greatest_entered.fetch_max(entered, Ordering::Relaxed);
+        self.greatest_led.fetch_max(led, Ordering::Relaxed);
+    }
+
+    /// Returns the terms that were noted.
     pub(crate) fn seen(&self) -> SeenTerms {
         SeenTerms {
             greatest: self.greatest_entered.load(Ordering::Relaxed),

@@ -7,6 +7,7 @@ use crate::model::periods::Periods;
 use crate::model::plain::ContainsPlain;
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
+use crate::model::term_bound::TermBound;
 use crate::{PlainModel, PlainState, SearchStatus};
 use quorate_cluster::{Action, Requests};
 use quorate_search::{Fingerprint, Resumable, Searchable};
@@ -107,6 +108,10 @@ impl Resumable for TimedModel {
 }
 
 impl ProtocolModel for TimedModel {
+    fn terms(&self) -> &TermBound {
+        self.plain.terms()
+    }
+
     fn status(&self) -> &SearchStatus {
         self.plain.status()
     }

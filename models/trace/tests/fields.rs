@@ -34,7 +34,10 @@ fn a_snapshot_has_the_voters_at_its_index() {
         (2, r#"{"voters":["a","b","x"]}"#, "SnapshotIsChosen"),
         (3, r#"{"voters":[]}"#, "SnapshotIsChosen"),
         (3, r#"{"voters":["a","b","c","d"],"outgoing":["a","b","c"]}"#, "SnapshotIsChosen"),
-        (2, r#"{"voters":["a","b","c"],"staging":["d"]}"#, "incomplete"),
+        (2, r#"{"voters":["a","b","c"],"index":2}"#, "holds"),
+        (2, r#"["a","b","c"]"#, "holds"),
+        (3, r#"["a","b","c"]"#, "SnapshotIsChosen"),
+        (3, "{}", "SnapshotIsChosen"),
     ] {
         let found = verdict(&[installing(index, configuration)]);
         assert!(found.starts_with(expected), "{index} {configuration}: {found}");
@@ -46,6 +49,10 @@ fn a_snapshot_has_the_voters_at_its_index() {
 fn the_configuration_of_a_header_has_its_voters() {
     let script = expanded("ELECTED");
     let same = r#""configuration":{"voters":["c","b","a"]}"#;
+    let with_learner = with(APPEND, &same.replace("]}", r#"],"learners":["d"]}"#));
+    let files = [(&*with_learner, "a"), (APPEND, "b"), (APPEND, "c")];
+    assert_eq!(verdict(&files.map(|(header, name)| file(header, &script, Some(name)))), "holds");
+
     let other = r#""configuration":{"voters":["a","b"]}"#;
     for header in [APPEND.to_owned(), APPEND.replace("append", "apply")] {
         assert_eq!(verdict(&[file(&with(&header, same), &script, None)]), "holds");
@@ -79,6 +86,7 @@ fn all_headers_that_name_a_cluster_name_the_same() {
         (["11", r#""11""#, "null"], true),
         (["null", "null", "22"], true),
         (["11", "11", "22"], false),
+        (["-1", "-1", "-2"], false),
         (["null", "11", "22"], false),
     ] {
         let headers = clusters.map(header);

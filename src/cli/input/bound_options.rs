@@ -72,10 +72,11 @@ impl BoundOptions {
         }
 
         if self.has("voters") && bounds.voters > bounds.servers {
+            let needed = (bounds.voters + bounds.learners).min(Configuration::MAX_VOTERS as u8);
             return Err(Failure::usage(format_args!(
                 "--voters: {}; expected at most the number of servers; try {}",
                 bounds.voters,
-                line.with("--servers", &bounds.voters.to_string())
+                line.with("--servers", &needed.to_string())
             )));
         }
 

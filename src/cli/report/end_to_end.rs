@@ -55,7 +55,8 @@ impl EndToEnd {
     /// Returns the check of these properties within some bounds.
     pub(crate) fn check(bounds: &Bounds) -> ModelCheck {
         let check = ModelCheck::new(Bounds { refinement: false, ..*bounds });
-        check.engine(Engine::Fastest).property(Some(END_TO_END))
+        // The first search has had these bounds, and its report is about them.
+        check.engine(Engine::Fastest).property(Some(END_TO_END)).asking_for(Vec::new())
     }
 
     /// Runs such a check for at most `time`, and within the limits of the first search.

@@ -31,7 +31,8 @@ fn run(engine: Engine, bounds: Bounds, threads: usize) -> Result<Cost, String> {
     eprintln!("-- {engine:?}, threads {threads}: {}", bounds.in_words());
     let used = || cpu_seconds(std::process::id()).ok_or("the system does not report CPU times");
     let (begun, before) = (Instant::now(), used()?);
-    let result = ModelCheck::new(bounds).engine(engine).threads(threads).run(&mut |_| ());
+    let check = ModelCheck::new(bounds).asking_for(Vec::new());
+    let result = check.engine(engine).threads(threads).run(&mut |_| ());
     let verdict = result.map_err(|error| error.to_string())?.report.verdict;
     if !matches!(verdict, Verdict::Exhausted) {
         return Err(format!("{engine:?}: {verdict:?}"));

@@ -8,6 +8,7 @@ use crate::model::atomic_step::{AtomicStep, PerformedAction};
 use crate::model::explanation::{Criteria, Explanation, without_reason};
 use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
+use crate::model::term_bound::TermBound;
 use quorate_cluster::Action;
 use quorate_search::{Fingerprint, Resumable, Searchable};
 use quorate_specification::custom::Properties;
@@ -50,6 +51,10 @@ impl Resumable for PlainModel {
 }
 
 impl ProtocolModel for PlainModel {
+    fn terms(&self) -> &TermBound {
+        &self.scope.terms
+    }
+
     fn status(&self) -> &SearchStatus {
         &self.status
     }

@@ -3,7 +3,11 @@
 
 use super::TermBound;
 use crate::model::atomic_step::AtomicStep;
-use crate::{Assumption, Bounds, CheckError, CheckOutcome, Engine, Mode, ModelCheck, Verdict};
+use crate::model::protocol_model::{ProtocolModel, notes, restore_notes};
+use crate::{
+    Assumption, Bounds, CheckError, CheckOutcome, Engine, Mode, ModelCheck, PlainModel,
+    SearchStatus, Stopper, Verdict,
+};
 use quorate_cluster::{Action, Cluster, SyncGranularity};
 use quorate_core::Term;
 use quorate_search::on_disk::{Storage, Workers};
@@ -23,7 +27,7 @@ fn in_memory(bounds: Bounds) -> Vec<ModelCheck> {
 }
 
 fn exhausted(check: ModelCheck) -> CheckOutcome {
-    let outcome = check.run(&mut |_| {}).expect("a verdict");
+    let outcome = check.run_despite_unchecked(&mut |_| {}).expect("a verdict");
     assert!(matches!(outcome.report.verdict, Verdict::Exhausted), "{outcome:?}");
     outcome
 }
@@ -50,7 +54,7 @@ fn learning_of_a_much_newer_term_skips_none() {
         let bounds = Bounds { sync: SyncGranularity::Immediate, ..bounds };
         let outcome = exhausted(ModelCheck::new(bounds).engine(Engine::Covering).threads(1));
         assert_eq!(outcome.contradictions, []);
-        assert_eq!(outcome.terms.expect("one process").greatest, 3);
+        assert_eq!(outcome.terms.expect("an exact search").greatest, 3);
     }
 }
 
@@ -84,7 +88,7 @@ fn the_seen_terms_are_those_within_all_bounds() {
         // The bound on elections ends these runs. One server leads each term that it enters.
         let bounds = Bounds { servers, max_term: 5, crashes: 1, ..TWO_TERMS };
         for check in in_memory(bounds) {
-            let seen = exhausted(check).terms.expect("one process");
+            let seen = exhausted(check).terms.expect("an exact search");
             assert_eq!((seen.greatest, seen.until_leader), (2, 2), "{servers}");
         }
     }
@@ -93,7 +97,7 @@ fn the_seen_terms_are_those_within_all_bounds() {
 #[test]
 fn a_term_step_multiplies_the_bound_and_divides_the_count() {
     for check in in_memory(Bounds { max_term: 1, elections: 3, ..TWO_TERMS }) {
-        let seen = exhausted(check.term_step(2)).terms.expect("one process");
+        let seen = exhausted(check.term_step(2)).terms.expect("an exact search");
         assert_eq!((seen.greatest, seen.until_leader), (2, 1));
     }
 }
@@ -108,4 +112,17 @@ fn a_skipped_term_contradicts_a_smaller_term_step() {
 
     let needed = |assumed| Some(TermBound::new(2, assumed).skip_in(&step)?.term_step);
     assert_eq!([1, 2, 3].map(needed), [Some(3), Some(3), None]);
+}
+
+#[test]
+fn a_checkpoint_or_another_process_passes_on_the_seen_terms() {
+    let model = || PlainModel::new(TWO_TERMS, None, SearchStatus::new(Stopper::default()).into());
+    let first = model();
+    let mut server = Cluster::new(&TWO_TERMS.setup()).servers.remove(0);
+    server.state.current_term = Term(2);
+    first.terms().note(&server.state);
+
+    let resumed = model();
+    assert!(restore_notes(&resumed, &notes(&first)));
+    assert_eq!(resumed.terms().seen().greatest, 2);
 }

@@ -7,6 +7,7 @@ use crate::coverage::{Coverage, Rule};
 use crate::violation::{RESOURCES_ARE_BOUNDED, Violation};
 use crate::world::World;
 use crate::world::machine::Machine;
+use quorate_core::ServerId;
 use quorate_runtime::{RoleName, SMALL_REQUEST};
 use std::collections::BTreeMap;
 
@@ -25,8 +26,8 @@ const CHUNK: u64 = 64 * 1024;
 /// Follows the memory of each log.
 #[derive(Default)]
 pub(crate) struct MemoryShares {
-    /// The bytes of each incarnation's entries after its last step.
-    logs: BTreeMap<u64, u64>,
+    /// The bytes of the entries of each server and incarnation after its last step.
+    logs: BTreeMap<(ServerId, u64), u64>,
 }
 
 impl MemoryShares {
@@ -38,16 +39,18 @@ impl MemoryShares {
         let Some(server) = process.server() else { return Ok(()) };
         let memory = server.client().memory();
 
-        let before = self.logs.insert(process.incarnation, memory.log()).unwrap_or(0);
+        let before = self.logs.insert((machine.id, process.incarnation), memory.log()).unwrap_or(0);
         if memory.log() > before + WITHOUT_COMMANDS {
             // A follower also has room for the unapplied entries of its leader.
             let mut room = budget.log + budget.unapplied;
-            if before > room && awaits_first_commit(machine) {
+            if before > room
+                && let Some(leader) = leader_without_a_commit(machine)
+            {
                 // A snapshot can only drop committed entries. While those take less than half of the
                 // share, a follower must accept all that its new leader has inherited, because that
                 // leader commits nothing before its no-op.
-                let others = self.logs.iter().filter(|(id, _)| **id != process.incarnation);
-                let inherited = others.map(|(_, bytes)| *bytes).max().unwrap_or(0);
+                let logs = self.logs.range((leader, 0)..=(leader, u64::MAX));
+                let inherited = logs.map(|(_, bytes)| *bytes).max().unwrap_or(0);
                 room = room.max(budget.log / 2 + inherited);
             }
             check_share(machine, "a log that still takes commands", before, room)?;
@@ -62,12 +65,12 @@ impl MemoryShares {
     }
 }
 
-/// Returns whether a server is a follower that knows of no committed entry of its term.
-fn awaits_first_commit(machine: &Machine) -> bool {
-    let Some(status) = machine.status() else { return false };
+/// Returns the leader of a follower that knows of no committed entry of its term.
+fn leader_without_a_commit(machine: &Machine) -> Option<ServerId> {
+    let status = machine.status()?;
     let own_term = status.log_terms.iter().find(|entries| entries.term == status.term);
-    status.role == RoleName::Follower
-        && own_term.is_none_or(|entries| status.commit_index < entries.first_index)
+    let has_commit = own_term.is_some_and(|entries| status.commit_index >= entries.first_index);
+    if status.role != RoleName::Follower || has_commit { None } else { status.leader }
 }
 
 /// Counts a whole run as one case.

@@ -16,7 +16,7 @@ impl Finished<'_> {
             return Some(subject.absence.to_owned());
         }
         let in_words = |unused: &UnusedBound| match unused.usable {
-            Some(1..) => format!("no run uses all of --{}", unused.flag),
+            Some(1..) => format!("no run reaches the bound --{}", unused.flag),
             Some(0) | None => format!("--{} went unused", unused.flag),
         };
         let clauses = Vec::from_iter(self.outcome.unused_bounds.iter().map(in_words));
@@ -39,12 +39,15 @@ impl Finished<'_> {
     pub(super) fn without_gap(&self) -> Vec<String> {
         let subject = self.missing_subject();
         if let Some(subject) = subject.filter(|subject| *subject != Subject::LEADER) {
+            // A fault may need as many servers as this check has.
+            let has_faults = !self.checked_bounds().added_faults().is_empty();
+            let servers = if has_faults { self.checked_bounds().servers } else { 1 };
             let faults = self.arguments.changes.added_faults().words();
             let check = |(model, property)| {
                 format!("{QUORATE} check {model}{faults} --property {property}")
             };
             return Vec::from_iter(
-                smallest_model_with(subject).zip(self.arguments.property).map(check),
+                smallest_model_with(subject, servers).zip(self.arguments.property).map(check),
             );
         }
 
@@ -75,9 +78,10 @@ impl Finished<'_> {
     }
 }
 
-/// Returns the name of the smallest model that must reach a subject.
-fn smallest_model_with(subject: Subject) -> Option<&'static str> {
+/// Returns the name of the smallest model that must reach a subject, with at least these servers.
+fn smallest_model_with(subject: Subject, servers: u8) -> Option<&'static str> {
     let models = NAMED.iter().filter(|model| subject.is_met(model.required));
+    let models = models.filter(|model| model.bounds.servers >= servers);
     models.min_by_key(|model| model.size()).map(|model| model.name)
 }
 
@@ -85,7 +89,7 @@ fn smallest_model_with(subject: Subject) -> Option<&'static str> {
 fn a_named_model_meets_the_subject_of_each_property() {
     for property in quorate_models::property_names() {
         if let Some(subject) = quorate_specification::subject_of(property) {
-            assert!(smallest_model_with(subject).is_some(), "{property}");
+            assert!(smallest_model_with(subject, 1).is_some(), "{property}");
         }
     }
 }

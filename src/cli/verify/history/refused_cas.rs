@@ -79,7 +79,9 @@ fn has_unexplained_false(answer: &Edn<'_>, argument: &Edn<'_>, is_result: bool) 
 
     let Some((first, second)) = pair(answer) else { return has(answer, is_false) };
     let is_unexplained = |(part, invoked): (&Edn<'_>, &Edn<'_>)| {
-        has(part, is_false) && part != invoked && *invoked != Edn::Nil
+        // A result fills no nil of the argument.
+        let fills_nil = *invoked == Edn::Nil && !is_result;
+        has(part, is_false) && part != invoked && !fills_nil
     };
     [(first, old), (second, new)].into_iter().any(is_unexplained)
 }

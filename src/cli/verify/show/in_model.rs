@@ -53,7 +53,9 @@ fn check(question: &Question<'_>, space: &Space, states: Option<u64>) -> ModelCh
         Some(initial) => ModelCheck::beginning_in(initial, space.bounds),
         None => ModelCheck::new(space.bounds),
     };
+    // UNREACHABLE claims nothing beyond the bounds, so none of them must be reached.
     check
+        .asking_for(Vec::new())
         .threads(arguments.threads)
         .goal(arguments.goal)
         .properties(&question.formulas())
