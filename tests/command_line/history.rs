@@ -224,7 +224,7 @@ fn a_hard_key_hides_no_easy_refutation() {
     let hard = events("invoke").chain(events("ok")).collect::<String>()
         + "0 invoke read [1 nil]\n1 invoke read [1 nil]\n0 ok read [1 0]\n1 ok read [1 1]\n";
     assert_eq!(report(&mut session, edn(&hard), "--budget 1000")["undecided"], json!(["1"]));
-    let both = hard + "0 invoke cas [2 [nil 1]]\n1 invoke cas [2 [nil 2]]\n0 ok cas 0\n1 ok cas 0";
+    let both = hard + "0 invoke cas [2 [nil 1]]\n1 invoke cas [2 [nil 2]]\n0 ok cas 7\n1 ok cas 8";
     assert_eq!(report(&mut session, edn(&both), "--budget 1e15")["violation"]["key"], "2");
 }
 

@@ -1,5 +1,6 @@
 //! A pass says what it has left out, and leads to a check that includes it.
 
+use crate::session::next_commands::suggested;
 use crate::session::{Run, Session};
 
 /// Returns the text of a row of a report, without its line breaks.
@@ -66,13 +67,13 @@ fn the_next_command_refutes_an_invariant_that_holds_only_with_one_leader() {
     let formula = r"\A i, j \in Server : state[i] = Leader /\ state[j] = Leader => i = j";
     session.write("mine.tla", format!("OneLeader == {formula}"));
 
-    for options in ["", "--elections 2", "--max-term 2 --max-log 1"] {
+    for (options, code) in [("", 0), ("--elections 2", 0), ("--max-term 2 --max-log 1", 2)] {
         let line = format!("check small --crashes 0 --commands 0 --invariant mine.tla {options}");
         let first = session.run(&line);
-        assert_eq!(first.code, Some(0), "{}", first.stdout);
+        assert_eq!(first.code, Some(code), "{}", first.stdout);
 
-        let next = row(&first, "next").expect(&first.stdout);
-        let second = session.run(next.trim_start_matches("quorate "));
+        let next = suggested(&first.stdout)[0];
+        let second = session.run(next);
         assert!(second.stdout.starts_with("VIOLATED OneLeader"), "{next}: {}", second.stdout);
     }
 }

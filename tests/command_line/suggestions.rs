@@ -21,7 +21,10 @@ fn suggestions_respect_the_other_options() {
             "pre-vote --servers 1 --crashes any --invariant mixed.tla --property Fine",
             "--property Fine",
         ),
-        ("pre-vote --servers 1 --crashes any --invariant mixed.tla", "--snapshots never"),
+        (
+            "pre-vote --servers 1 --crashes any --max-log 2 --invariant mixed.tla",
+            "--snapshots never",
+        ),
         (format!("{wiped} --refinement yes --formulas").as_str(), "--property end-to-end"),
     ] {
         let run = session.run(&format!("check {arguments}"));

@@ -156,7 +156,7 @@ fn without_dead_field(server: &Server) -> Server {
 fn every_search_reaches_the_states_of_the_plain_model() {
     let custom = Properties::default().with_symmetric::<Recorded>().expect("a new name");
     let states = |check: ModelCheck| {
-        let outcome = check.run(&mut |_| {}).expect("a verdict");
+        let outcome = check.run_despite_unchecked(&mut |_| {}).expect("a verdict");
         assert!(matches!(outcome.report.verdict, Verdict::Exhausted));
         assert_eq!(outcome.contradictions, []);
         let seen = std::mem::take(&mut *SEEN.lock().expect("no check panics"));
