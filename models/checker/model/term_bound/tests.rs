@@ -116,7 +116,7 @@ fn a_skipped_term_contradicts_a_smaller_term_step() {
 
 #[test]
 fn a_checkpoint_or_another_process_passes_on_the_seen_terms() {
-    let model = || PlainModel::new(TWO_TERMS, None, SearchStatus::new(Stopper::default()).into());
+    let model = || PlainModel::new(TWO_TERMS, None, SearchStatus::new(Stopper::default()));
     let first = model();
     let mut server = Cluster::new(&TWO_TERMS.setup()).servers.remove(0);
     server.state.current_term = Term(2);
