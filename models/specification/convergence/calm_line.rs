@@ -10,7 +10,7 @@ pub struct CalmLine {
     pub down: ServerSet,
     /// The servers whose disks finish no write.
     pub hung: ServerSet,
-    /// See [`Calm::any_order`].
+    /// See [`Calm::any_order`](super::Calm::any_order).
     pub any_order: bool,
     /// Whether each election timer begins at this line. Otherwise, any may expire at once.
     pub restarts_timers: bool,
