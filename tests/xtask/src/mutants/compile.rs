@@ -5,7 +5,7 @@
 //! valid patches can contradict each other.
 //!
 //! The check misses a patch that breaks only another package, or that needs another patch of its
-//! batch. Running the mutation finds both. Only [`RECIPE`] and [`FAULT`] are checked with the whole
+//! batch. Running the mutation finds both. Only [`RECIPE`] and [`FAULTS`] are checked with the whole
 //! command.
 
 use super::patch::{self, Patch, files_of};
